@@ -130,9 +130,11 @@ func TestFeedGathersSamples(t *testing.T) {
 			next++
 		}
 	}
-	if messages < 2 || messages > 1000 || testutil.ToFloat64(feed.sent) != 2000 {
-		t.Errorf("%d messages, %v samples counted", messages, testutil.ToFloat64(feed.sent))
+	if messages < 2 || messages > 1000 {
+		t.Errorf("%d messages", messages)
 	}
+	// The feed counts samples after it has sent them.
+	poll(t, func() bool { return testutil.ToFloat64(feed.sent) == 2000 })
 }
 
 // A slow reader loses samples and is told how many. Writes never wait for it.

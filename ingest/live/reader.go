@@ -42,8 +42,8 @@ func (r *reader) put(s sample) {
 
 // lose counts samples that the reader does not get, and wakes its goroutine to tell it.
 func (r *reader) lose(n int) {
-	r.lost.Add(uint64(n))
 	r.feed.dropped.Add(float64(n))
+	r.lost.Add(uint64(n))
 	r.links.changed() // tell the reader, even if no more samples come
 }
 

@@ -204,11 +204,12 @@ func BenchmarkPacked(b *testing.B) {
 
 func ExampleShape() {
 	s := Shape{Series: 20, Samples: 3, Start: 1_700_000_000_000, Interval: 1000, Seed: 1, Values: Unique}
-	fmt.Println(Labels(12))
+	fmt.Println(Labels(12).MatchLabels(true, "__name__", "device_id", "site"))
 	w := s.Walker(12)
 	fmt.Println(w.Next(), w.Next(), s.End())
-	// Output: {__name__="pressure", building="building-01", device_id="device-000001",
-	// model="model-1", room="room-0000", site="site-1"} 1.2e+08 1.20000001e+08 1700000002000
+	// Output:
+	// {__name__="pressure", device_id="device-000001", site="site-1"}
+	// 1.2e+08 1.20000001e+08 1700000002000
 }
 
 // unpack returns the next body, not compressed.
