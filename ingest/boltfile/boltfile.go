@@ -49,7 +49,7 @@ func open(path string, load func(*bolt.Tx) error) (db *bolt.DB, err error) {
 			_ = os.Remove(path) // half a file would pass for a damaged one
 		}
 	}()
-	if db, err = bolt.Open(path, 0o600, &bolt.Options{Timeout: 5 * time.Second, NoFreelistSync: true}); err != nil {
+	if db, err = bolt.Open(path, 0o600, &bolt.Options{Timeout: 5 * time.Second, NoFreelistSync: true, FreelistType: bolt.FreelistMapType}); err != nil {
 		return nil, err
 	}
 	return db, db.View(load)

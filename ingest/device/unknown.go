@@ -1,8 +1,8 @@
 package device
 
 import (
+	"bytes"
 	"cmp"
-	"strings"
 	"unicode"
 	"unicode/utf8"
 
@@ -30,7 +30,7 @@ func (d *Decoder) unknown(m *message.Message) bool {
 		object(m, 0)
 	case m.JSON():
 		list(m)
-	case !utf8.Valid(m.Payload) || strings.ContainsFunc(m.Text(), unicode.IsControl):
+	case !utf8.Valid(m.Payload) || bytes.ContainsFunc(bytes.TrimSpace(m.Payload), unicode.IsControl):
 		return m.Ignore("it is neither JSON nor a number nor a text")
 	default:
 		m.Set.AddText(m.From(m.Topic), d.plainName(m), m.Text())

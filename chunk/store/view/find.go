@@ -110,7 +110,9 @@ func (v *View) FindInMemory(only *shard.Set, ms []*labels.Matcher) (hits []Serie
 				seen[hits[j].ID] = true
 			}
 		}
-		for _, ref := range r.SelectWithin(only, ms...) {
+		refs := r.SelectWithin(only, ms...)
+		hits = slices.Grow(hits, len(refs))
+		for _, ref := range refs {
 			id := r.ID(ref)
 			if seen[id] || !slices.ContainsFunc(v.Tables, func(t *Table) bool { return t.Registry == r && t.Has(ref) }) {
 				continue
