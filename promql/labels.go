@@ -50,18 +50,19 @@ func everKept(r *http.Request) context.Context {
 
 // querier waits for a slot and opens a querier. Its strings are valid until done is called.
 func (a *API) querier(ctx context.Context, l lookup) (q storage.Querier, done func(), err error) {
-	if _, err := a.lookups.Insert(ctx, ""); err != nil {
+	ticket, err := a.lookups.Insert(ctx, "")
+	if err != nil {
 		return nil, nil, err
 	}
 	if q, err = a.o.Queryable.Querier(l.mint, l.maxt); err != nil {
-		a.lookups.Delete(0)
+		a.lookups.Delete(ticket)
 		return nil, nil, err
 	}
 	return q, func() {
 		if err := q.Close(); err != nil {
 			a.o.Logger.Error("could not close a querier", "err", err)
 		}
-		a.lookups.Delete(0)
+		a.lookups.Delete(ticket)
 	}, nil
 }
 
@@ -193,10 +194,11 @@ func (a *API) queryExemplars(r *http.Request) (reply, error) {
 	if a.o.Exemplars == nil {
 		return none, nil
 	}
-	if _, err := a.lookups.Insert(r.Context(), ""); err != nil {
+	ticket, err := a.lookups.Insert(r.Context(), "")
+	if err != nil {
 		return reply{}, err
 	}
-	rep := reply{done: func() { a.lookups.Delete(0) }}
+	rep := reply{done: func() { a.lookups.Delete(ticket) }}
 	q, err := a.o.Exemplars.ExemplarQuerier(r.Context())
 	if err != nil {
 		return rep, err

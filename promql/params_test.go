@@ -132,7 +132,8 @@ func TestTreeOfUnknownNode(t *testing.T) {
 
 func TestSlots(t *testing.T) {
 	s := newSlots(1)
-	if _, err := s.Insert(t.Context(), ""); err != nil {
+	ticket, err := s.Insert(t.Context(), "")
+	if err != nil {
 		t.Fatal(err)
 	}
 	late, cancel := context.WithTimeout(t.Context(), time.Millisecond)
@@ -145,7 +146,7 @@ func TestSlots(t *testing.T) {
 	if _, err := s.Insert(gone, ""); classify(err).typ != errCanceled {
 		t.Errorf("canceled: %v", err)
 	}
-	s.Delete(0)
+	s.Delete(ticket)
 	if _, err := s.Insert(gone, ""); err != nil {
 		t.Errorf("a free slot: %v", err)
 	}

@@ -26,17 +26,17 @@ func (s slots) GetMaxConcurrent() int { return s.Size() }
 
 // Insert takes a slot. It waits for one until ctx ends.
 func (s slots) Insert(ctx context.Context, _ string) (int, error) {
-	err := s.Take(ctx)
+	ticket, err := s.Take(ctx)
 	switch {
 	case errors.Is(err, context.Canceled):
 		return 0, prom.ErrQueryCanceled("query queue")
 	case err != nil:
 		return 0, busyError{s.Size()}
 	}
-	return 0, nil
+	return ticket, nil
 }
 
 // Delete frees a slot.
-func (s slots) Delete(int) { s.Free() }
+func (s slots) Delete(ticket int) { s.Free(ticket) }
 
 func (s slots) Close() error { return nil }

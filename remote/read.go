@@ -81,9 +81,9 @@ const codeAborted = "aborted"
 func (h *readHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	start := h.o.Now()
 	form, out := "none", &readWriter{ResponseWriter: w}
-	err := h.admit(r)
+	ticket, err := h.admit(r)
 	if err == nil {
-		defer h.slots.Free()
+		defer h.slots.Free(ticket)
 		form, err = h.serve(out, r)
 	}
 	took := h.o.Now().Sub(start)
@@ -117,21 +117,21 @@ func (w *readWriter) Write(b []byte) (int, error) {
 }
 
 // admit checks the headers of a request and waits for its turn.
-func (h *readHandler) admit(r *http.Request) error {
+func (h *readHandler) admit(r *http.Request) (ticket int, err error) {
 	if r.Method != http.MethodPost {
-		return request.Errorf(http.StatusMethodNotAllowed, "remote_read is a POST request")
+		return 0, request.Errorf(http.StatusMethodNotAllowed, "remote_read is a POST request")
 	}
 	if err := checkReadType(r.Header.Get("Content-Type")); err != nil {
-		return err
+		return 0, err
 	}
 	if err := checkEncoding(r.Header.Get("Content-Encoding")); err != nil {
-		return err
+		return 0, err
 	}
-	if h.slots.Take(r.Context()) != nil {
-		return request.Errorf(http.StatusServiceUnavailable,
+	if ticket, err = h.slots.Take(r.Context()); err != nil {
+		return 0, request.Errorf(http.StatusServiceUnavailable,
 			"no turn was free: the server works on %d remote_read requests already", h.o.MaxConcurrent)
 	}
-	return nil
+	return ticket, nil
 }
 
 // serve answers an admitted request. It returns the format of the answer.

@@ -3,15 +3,20 @@ package budget
 import (
 	"context"
 	"sync"
+	"time"
 	"unsafe"
+
+	"github.com/minitrue/minitrue/chunk/slot"
 )
 
 // A Lease is one request's part of a budget. It is safe for concurrent use. A nil lease has no
 // bound.
 type Lease struct {
-	from *Memory
-	end  context.CancelCauseFunc // nil: the request cannot be ended
-	over bool                    // Relieve has ended the request; guarded by the mutex of Memory
+	from  *Memory
+	end   context.CancelCauseFunc // nil: the request cannot be ended
+	ctx   context.Context         // of the request; nil: the request is never throttled
+	large bool                    // the request counts in Memory.large; guarded by the mutex of Memory
+	over  bool                    // Relieve has ended the request; guarded by the mutex of Memory
 
 	mu     sync.Mutex // guards what follows; it may be taken while that of Memory is held
 	held   int64
@@ -33,24 +38,40 @@ func (l *Lease) Held() int64 {
 	return l.held
 }
 
-// Take asks for n more bytes before they are allocated. The error is an [Error].
+// Take asks for n more bytes before they are allocated. It may wait for the user's quota. The error
+// is an [Error].
 func (l *Lease) Take(n int64) error {
 	if l == nil || n == 0 {
 		return nil
 	}
+	held, err := l.take(n)
+	if err == nil && l.ctx != nil && held > l.from.little && held/step != (held-n)/step && l.from.crowds(l) {
+		slot.Spend(l.ctx, time.Duration(held/step-(held-n)/step)*stepCost)
+	}
+	return err
+}
+
+// The work of a request grows with its memory. So a large request pays for each step of bytes.
+const (
+	step     = 128 << 10
+	stepCost = time.Millisecond
+)
+
+// take is Take without the quota. It returns the bytes that the lease holds now.
+func (l *Lease) take(n int64) (held int64, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
 	case l.closed:
-		return errClosed
+		return 0, errClosed
 	case n > l.from.each-l.held:
-		return l.from.tooLarge()
+		return 0, l.from.tooLarge()
 	case l.from.used.Add(n) > l.from.max && l.held+n > l.from.little:
 		l.from.used.Add(-n)
-		return l.from.busy()
+		return 0, l.from.busy()
 	}
 	l.held += n
-	return nil
+	return l.held, nil
 }
 
 // Give gives n bytes back before the end of the request.

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/minitrue/minitrue/chunk/slot"
 )
 
 // Memory is how many bytes all requests in flight may hold together. It is safe for concurrent use.
@@ -17,8 +19,9 @@ type Memory struct {
 
 	mu     sync.Mutex // guards what follows
 	served map[*Lease]struct{}
-	ended  time.Time // when Relieve last ended a request that still runs; zero: none does
-	stale  bool      // such a request has let go since the last call of Relieve
+	large  map[string]int // requests that have held more than little, by user
+	ended  time.Time      // when Relieve last ended a request that still runs; zero: none does
+	stale  bool           // such a request has let go since the last call of Relieve
 }
 
 // Writes returns a budget of max bytes for requests that bring samples. One request may have all
@@ -30,7 +33,7 @@ func Writes(max int64) *Memory {
 // Queries returns a budget of max bytes for requests that read. One request may have half of it, so
 // that there is room for others.
 func Queries(max int64) *Memory {
-	return &Memory{max: max, each: max / 2, little: max / 128, served: map[*Lease]struct{}{},
+	return &Memory{max: max, each: max / 2, little: max / 128, served: map[*Lease]struct{}{}, large: map[string]int{},
 		advice: "ask for fewer series, less time or a longer step, or raise --memory"}
 }
 
@@ -58,7 +61,7 @@ func (b *Memory) Serve(h http.Handler) http.Handler {
 // Begin returns a context with a lease. done releases the lease.
 func (b *Memory) Begin(of context.Context) (ctx context.Context, done func()) {
 	ctx, end := context.WithCancelCause(of)
-	l := &Lease{from: b, end: end}
+	l := &Lease{from: b, end: end, ctx: ctx}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.served[l] = struct{}{}
@@ -67,11 +70,29 @@ func (b *Memory) Begin(of context.Context) (ctx context.Context, done func()) {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		delete(b.served, l)
+		if user := slot.User(ctx); l.large {
+			l.large = false
+			if b.large[user]--; b.large[user] == 0 {
+				delete(b.large, user)
+			}
+		}
 		if l.over {
 			b.ended, b.stale = time.Time{}, true
 		}
 		l.release(true)
 	}
+}
+
+// crowds counts a request as large. It reports whether its user has another large one under way.
+func (b *Memory) crowds(l *Lease) bool {
+	user := slot.User(l.ctx)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if _, served := b.served[l]; served && !l.large {
+		l.large = true
+		b.large[user]++
+	}
+	return b.large[user] > 1
 }
 
 // patience is how long a request that was ended may take to notice, before another one is ended.

@@ -43,6 +43,8 @@ var sideways = map[string][]string{
 	"ingest/boltfile":       {"chunk/disk"},
 	"shard/merkle":          {"shard"},
 	"chunk":                 {"chunk/dense"},
+	"chunk/slot":            {"chunk/throttle"},
+	"chunk/budget":          {"chunk/slot"},
 	"chunk/estimate":        {"chunk"},
 	"chunk/pace":            {"chunk"},
 	"chunk/selection":       {"chunk", "chunk/estimate", "chunk/pace"},

@@ -25,6 +25,7 @@ type memoryFlags struct {
 	memory       int64          // bytes, of all
 	seriesMemory int64          // of the labels of active series; for some time there may be twice as much
 	cacheMemory  int64          // of decompressed parts of blocks
+	brokerMemory int            // for each of these: large MQTT packets, messages for sessions, and bytes for sockets
 	textMemory   int            // of exemplars, of metadata, and of what devices say about themselves: each
 	queryMemory  *budget.Memory // of requests that read
 	writeMemory  *budget.Memory // of requests that bring samples
@@ -47,6 +48,7 @@ func (f *memoryFlags) settleMemory() (err error) {
 		return err
 	}
 	f.seriesMemory, f.cacheMemory, f.textMemory = f.memory/8, f.memory/8, int(min(f.memory/64, 64<<20))
+	f.brokerMemory = int(min(f.memory/16, 256<<20))
 	f.queryMemory, f.writeMemory = budget.Queries(f.memory/4), budget.Writes(f.memory/8)
 	return nil
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"log/slog"
@@ -44,11 +45,13 @@ func (g *graph) wireMQTT(f *flags, door *ingest.Door, log *slog.Logger, reg prom
 		if f.anonymous("mqtt") {
 			users = nil
 		}
+		memory := max(f.brokerMemory, 4*f.config.Limits.PacketBytes)
 		g.broker = mqtt.NewBroker(door, g.inbox, mqtt.BrokerOptions{
 			Listen: f.MQTTListen, ListenTLS: f.MQTTTLSListen, TLS: f.mqttTLS, CertifiedUsers: f.certifiesUsers,
 			Path: filepath.Join(f.DataDir, "mqtt.db"), Users: users, Decoder: g.decoder, PacketMax: f.config.Limits.PacketBytes,
 			MaxConnections: f.config.Limits.Connections, UserConnections: f.config.Limits.UserConns, AddressConnections: f.config.Limits.AddressConns,
-			SessionBytes: f.config.Limits.SessionBytes, KeptBytes: f.config.Limits.SessionsBytes, Logger: log, Registerer: reg,
+			SessionBytes: f.config.Limits.SessionBytes, KeptBytes: cmp.Or(f.config.Limits.SessionsBytes, memory),
+			ReadBytes: memory, OutBytes: memory, Quota: &g.front.Quota, Logger: log, Registerer: reg,
 		})
 		g.mux.Handle("GET /mqtt", g.broker) // MQTT over a WebSocket
 		g.relay = relay.New(g.broker, g.node.Gossip, g.node.Client, relay.Options{Logger: log, Registerer: reg})

@@ -66,6 +66,7 @@ func (h *Handler) store(r *http.Request, api api) (code int, text string) {
 		h.scratch.Put(q)
 	}
 	if bad.n > 0 {
+		request.Wasted(r)
 		return http.StatusBadRequest, bad.text()
 	}
 	return http.StatusNoContent, ""

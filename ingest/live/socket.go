@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/prometheus/model/value"
 
 	"github.com/minitrue/minitrue/chunk/series"
+	"github.com/minitrue/minitrue/chunk/slot"
 )
 
 // ServeHTTP streams to one reader. The parameters match[] and selector are PromQL series selectors.
@@ -127,7 +128,14 @@ func (r *reader) stream(ctx context.Context, c *websocket.Conn, every time.Durat
 	}
 }
 
+// The processor time of a message, for the quota of the reader's user.
+const (
+	messageCost = 10 * time.Microsecond
+	byteCost    = 20 * time.Nanosecond
+)
+
 func (r *reader) send(ctx context.Context, c *websocket.Conn, msg []byte) error {
+	slot.Spend(ctx, messageCost+byteCost*time.Duration(len(msg)))
 	return r.within(ctx, func(ctx context.Context) error { return c.Write(ctx, websocket.MessageText, msg) })
 }
 

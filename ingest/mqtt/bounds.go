@@ -75,19 +75,6 @@ func (c *conn) account() bool {
 	return c.b.outgoing.Add(change) > int64(c.b.o.OutBytes)
 }
 
-// takeSlot waits for a slot of the broker. Users take turns. A client needs a slot to come in, to
-// subscribe, and to get messages. Without slots, a sensor would wait for its acknowledgement behind
-// thousands of such clients.
-func (c *conn) takeSlot() { _ = c.b.slots.Take(c.turns) } // the context never ends
-
-// letIn frees the slot of a client that was let in, or has gone.
-func (c *conn) letIn() {
-	if c.slot {
-		c.slot = false
-		c.b.slots.Free()
-	}
-}
-
 // evicted tells of a session that goes. Its client is told at the next CONNECT: no session is
 // present.
 func (b *Broker) evicted(x *session, of int) {

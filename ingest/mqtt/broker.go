@@ -36,7 +36,7 @@ type Broker struct {
 	server   *mochi.Server
 	promised atomic.Int64 // bytes of large packets that are on their way
 	outgoing atomic.Int64 // bytes that wait for readers
-	slots    *slot.Slots  // for work that can wait; see bounds.go
+	slots    *slot.Slots  // for work that can wait; see share.go
 	ready    chan struct{}
 	addr     net.Addr // before ready is closed
 
@@ -208,13 +208,12 @@ func (b *Broker) all() []*conn {
 // serve speaks with one client until it goes, whatever it sends.
 func (b *Broker) serve(c *conn) {
 	_ = c.Conn.SetReadDeadline(time.Now().Add(b.o.ConnectTimeout))
-	var writer sync.WaitGroup
-	writer.Go(c.write)
-	defer writer.Wait()
+	defer func() { <-c.closed }()
 	defer close(c.over)
 	defer c.Close()
 	defer func() { b.promised.Add(-int64(c.promises.large)) }()
 	defer b.sessions.left(c)
+	defer func() { c.part() }()
 	defer c.letIn()
 	defer b.detach(c)
 	defer func() {
@@ -225,7 +224,10 @@ func (b *Broker) serve(c *conn) {
 			b.abandon(c)
 		}
 	}()
-	err := b.server.EstablishConnection("mqtt", c)
+	err := c.awaitConnect()
+	if err == nil {
+		err = b.server.EstablishConnection("mqtt", c)
+	}
 	b.refused(c, err)
 	b.o.Logger.Debug("a connection ended", "remote", c.RemoteAddr().String(), "err", err)
 }

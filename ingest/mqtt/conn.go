@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -35,10 +34,11 @@ type conn struct {
 	user      *user
 	version   byte
 	keepalive time.Duration
-	turns     context.Context // names the user to the broker's slots
+	share
 
 	// Of the reading goroutine alone.
 	hello    hello
+	first    []byte // read by awaitConnect, and not yet by the library
 	promises promises
 	deadline time.Time
 	said     reading.Set  // by the message that is being read
@@ -48,15 +48,17 @@ type conn struct {
 	counted   []string // what the connection counts for; the broker's lock guards it
 	emptyWill bool     // the will has no message
 	wrong     error    // what is wrong with the CONNECT
-	slot      bool     // the client has a slot while it is let in
 	logged    bool     // the log says that the client was refused
 
 	reader journal.Reader // takes the client's messages out of the journal
 
-	waiting  atomic.Int32  // messages that wait for their commit
-	draining atomic.Bool   // Read returns nothing any more
-	leaving  atomic.Bool   // a DISCONNECT is being written to a client of MQTT 3
-	gone     chan struct{} // closed by Close
+	waiting  atomic.Int32    // messages that wait for their commit
+	draining atomic.Bool     // Read returns nothing any more
+	leaving  atomic.Bool     // a DISCONNECT is being written to a client of MQTT 3
+	open     context.Context // ended by Close
+	end      context.CancelFunc
+	flushes  atomic.Int32  // calls of Flush that the writing goroutine has not finished
+	closed   chan struct{} // closed after the socket
 	bye      atomic.Bool   // the client has said DISCONNECT
 	over     chan struct{} // closed when its session has ended, or waits for the next connection
 
@@ -64,33 +66,43 @@ type conn struct {
 	out   []byte     // to be written
 	spare []byte
 	shut  bool
-	wake  chan struct{} // has one token when out, the reader or shut wants attention
-	under int           // bytes that are being written
-	told  int64         // bytes that count in the broker's waiting
+	under int   // bytes that are being written
+	told  int64 // bytes that count in the broker's waiting
 }
 
 const (
 	maxOut   = 4 << 20            // bytes that may wait for a reader; at least one packet always may
+	maxSpare = 4 << 10            // bytes of a buffer that is kept for the next write
 	outShare = journal.WriteBytes // when too much waits for all of them
 )
 
 func newConn(b *Broker, nc net.Conn) *conn {
-	c := &conn{Conn: nc, b: b, hello: hello{max: b.o.ConnectMax}, gone: make(chan struct{}), over: make(chan struct{}), wake: make(chan struct{}, 1)}
-	c.reader.Wake, c.reader.Cut = c.wake, c.tooSlow
+	c := &conn{Conn: nc, b: b, hello: hello{max: b.o.ConnectMax}, over: make(chan struct{}), closed: make(chan struct{})}
+	c.open, c.end = context.WithCancel(context.Background())
+	c.turns, c.part = c.open, func() {}
+	c.reader.Wake, c.reader.Cut = c.Flush, c.tooSlow
 	return c
 }
 
-// Read refuses to pass on a first packet that is no CONNECT or too large.
+// Read gives the library the bytes of the client.
 func (c *conn) Read(p []byte) (int, error) {
+	if len(c.first) == 0 {
+		c.first = nil
+		return c.receive(p)
+	}
+	n := copy(p, c.first)
+	c.first = c.first[n:]
+	return n, nil
+}
+
+// receive reads from the socket. It refuses a first packet that is no CONNECT or too large.
+func (c *conn) receive(p []byte) (int, error) {
 	for {
 		begun := copy(p, c.promises.header)
 		c.promises.header = c.promises.header[:0]
-		if c.promises.large > 0 {
-			runtime.Gosched() // many large packets must not delay small ones
-		}
 		n, err := c.Conn.Read(p[begun:])
 		if c.draining.Load() {
-			<-c.gone
+			<-c.open.Done()
 			return 0, net.ErrClosed
 		}
 		if n > 0 && !c.hello.passed {
@@ -185,11 +197,11 @@ func (c *conn) replyBytes(p []byte) {
 	}
 }
 
-// Flush wakes the writing goroutine.
+// Flush has everything written that waits. It starts the writing goroutine unless it runs. So an
+// idle connection has none, and the garbage collector has fewer stacks to scan.
 func (c *conn) Flush() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
+	if c.flushes.Add(1) == 1 {
+		go c.write()
 	}
 }
 
@@ -201,7 +213,7 @@ func (c *conn) Close() error {
 		return nil
 	}
 	c.shut = true
-	close(c.gone)
+	c.end()
 	c.Flush()
 	return c.Conn.SetReadDeadline(time.Unix(1, 0))
 }
@@ -225,69 +237,60 @@ func (c *conn) tooSlow() {
 	c.cut(errSlow)
 }
 
-// messages appends what the journal has for the client, as much as is written at once.
-func (c *conn) messages(out []byte) []byte {
-	c.takeSlot()
-	out = c.b.journal.Append(out, &c.reader)
-	c.b.slots.Free()
-	c.mu.Lock()
-	c.under = len(out)
-	over := c.account()
-	c.mu.Unlock()
-	if over && len(out) > outShare {
-		c.tooSlow()
-		return nil
-	}
-	return out
-}
-
-// write is the writing goroutine. It ends when the connection is closed, and closes the socket.
+// write is the writing goroutine. It ends when nothing waits. After Close it closes the socket.
+// Then flushes stays above 0, so no other one starts.
 func (c *conn) write() {
-	defer func() {
-		c.mu.Lock()
-		c.out, c.under = nil, 0
-		c.account()
-		c.mu.Unlock()
-		if c.bye.Load() {
-			<-c.over // who comes back at once finds what the DISCONNECT asked for
-		}
-		_ = c.Conn.Close()
-	}()
-	for range c.wake {
-		c.mu.Lock()
-		p, shut := c.out, c.shut
-		c.out, c.spare, c.under = c.spare[:0], nil, len(p)
-		c.mu.Unlock()
-		if !shut && c.reader.Waits() {
-			p = c.messages(p)
-		}
-		if len(p) > 0 {
-			limit := c.b.o.WriteTimeout
-			if shut {
-				limit = min(limit, time.Second)
-			}
-			_ = c.Conn.SetWriteDeadline(time.Now().Add(limit))
-			if _, err := c.Conn.Write(p); err != nil {
-				if !shut {
-					c.b.m.Dropped.WithLabelValues("write").Inc()
-				}
-				c.cut(err)
-				return
-			}
-		}
-		if shut {
+	for n := c.flushes.Load(); c.writeOnce(); {
+		if n = c.flushes.Add(-n); n == 0 {
 			return
 		}
-		c.mu.Lock()
-		if cap(p) <= 64<<10 {
-			c.spare = p
+	}
+	c.mu.Lock()
+	c.out, c.under = nil, 0
+	c.account()
+	c.mu.Unlock()
+	if c.bye.Load() {
+		<-c.over // a client that comes back at once finds what its DISCONNECT asked for
+	}
+	_ = c.Conn.Close()
+	close(c.closed)
+}
+
+// writeOnce writes what waits now. It returns false when the connection has ended.
+func (c *conn) writeOnce() bool {
+	c.mu.Lock()
+	p, shut := c.out, c.shut
+	c.out, c.spare, c.under = c.spare[:0], nil, len(p)
+	c.mu.Unlock()
+	if !shut && c.mayDeliver() {
+		p = c.messages(p)
+	}
+	if len(p) > 0 {
+		limit := c.b.o.WriteTimeout
+		if shut {
+			limit = min(limit, time.Second)
 		}
-		c.under = 0
-		c.account()
-		again := len(c.out) > 0 || c.shut || c.reader.Waits()
-		c.mu.Unlock()
-		if again {
-			c.Flush()
+		_ = c.Conn.SetWriteDeadline(time.Now().Add(limit))
+		if _, err := c.Conn.Write(p); err != nil {
+			if !shut {
+				c.b.m.Dropped.WithLabelValues("write").Inc()
+			}
+			c.cut(err)
+			return false
 		}
 	}
+	if shut {
+		return false
+	}
+	c.mu.Lock()
+	if cap(p) <= maxSpare {
+		c.spare = p
+	}
+	c.under = 0
+	c.account()
+	c.mu.Unlock()
+	if c.mayDeliver() {
+		c.Flush()
+	}
+	return true
 }

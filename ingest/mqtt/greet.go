@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"strings"
 
 	mochi "github.com/mochi-mqtt/server/v2"
@@ -12,6 +13,19 @@ import (
 )
 
 var errNoID = errors.New("it wants a session that is kept, and has no client id")
+
+// awaitConnect reads the whole first packet. The library takes much memory for a connection, so it
+// gets none that has not come so far.
+func (c *conn) awaitConnect() error {
+	for f := &c.promises; f.count == 0 || f.count == 1 && f.pass > 0; {
+		c.first = slices.Grow(c.first, 256)
+		n, err := c.receive(c.first[len(c.first):cap(c.first)])
+		if c.first = c.first[:len(c.first)+n]; n == 0 {
+			return err
+		}
+	}
+	return nil
+}
 
 // greet lets pass what the library refuses in a CONNECT although it has one obvious meaning: an
 // empty password, and a will with an empty message. A wrong CONNECT of MQTT 3 gets no answer, since

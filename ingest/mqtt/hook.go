@@ -3,7 +3,6 @@ package mqtt
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -11,7 +10,6 @@ import (
 	mochi "github.com/mochi-mqtt/server/v2"
 	"github.com/mochi-mqtt/server/v2/packets"
 
-	"github.com/minitrue/minitrue/chunk/slot"
 	"github.com/minitrue/minitrue/ingest/mqtt/journal"
 	"github.com/minitrue/minitrue/remote/access"
 )
@@ -97,9 +95,7 @@ func (h *hook) OnSessionEstablish(cl *mochi.Client, pk packets.Packet) {
 	if c.user != nil {
 		c.reader.Allowed = &c.user.Subscribe
 	}
-	c.turns = slot.WithUser(context.Background(), cmp.Or(c.user.name(), access.Host(c.RemoteAddr().String())))
-	c.takeSlot()
-	c.slot = true
+	c.join()
 	c.session = h.b.sessions.attach(cl.ID, pk.Connect.Clean || h.ends(cl.ID), c.user.name(), c.RemoteAddr().String(), c)
 	c.client.Store(cl)
 }

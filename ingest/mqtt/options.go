@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/minitrue/minitrue/chunk/slot"
 	"github.com/minitrue/minitrue/ingest/device"
 	"github.com/minitrue/minitrue/ingest/mqtt/collector"
 	"github.com/minitrue/minitrue/remote/access"
@@ -40,6 +41,7 @@ type BrokerOptions struct {
 	SessionBytes       int             // of messages that wait for one client, which is there or away; 0 means 32 MiB
 	KeptBytes          int             // of messages that wait for any client; 0 means 256 MiB
 	MaxReceipts        int             // messages of quality 2 of all clients that are stored and not released; 0 means 1,000,000
+	Quota              *slot.Quota     // of the users, for work that can wait; nil means one for this broker
 	Tuning             collector.Tuning
 	Now                func() time.Time      // for the time of receipt; nil means time.Now
 	Logger             *slog.Logger          // nil discards
@@ -62,6 +64,7 @@ func (o BrokerOptions) withDefaults() BrokerOptions {
 	if o.Decoder == nil {
 		o.Decoder = device.New(device.Options{})
 	}
+	o.Quota = cmp.Or(o.Quota, new(slot.Quota))
 	o.PacketMax = cmp.Or(o.PacketMax, 1<<20)
 	o.ConnectMax = min(cmp.Or(o.ConnectMax, 64<<10), o.PacketMax)
 	o.MaxConnections = cmp.Or(o.MaxConnections, 10_000)

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/mochi-mqtt/server/v2/packets"
+
+	"github.com/minitrue/minitrue/chunk/slot"
 )
 
 const (
@@ -123,6 +125,7 @@ func (f *promises) oversize(packet uint64) int {
 
 // promise takes room for a large packet, of which so many bytes come over the wire.
 func (c *conn) promise(n, wire int) bool {
+	slot.Spend(c.turns, readCost*time.Duration(n))
 	c.promises.large = n
 	if c.b.promised.Add(int64(n)) > int64(c.b.o.ReadBytes) && n <= c.b.o.ReadBytes {
 		return false

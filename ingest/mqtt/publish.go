@@ -2,7 +2,6 @@ package mqtt
 
 import (
 	"fmt"
-	"runtime"
 	"slices"
 	"strings"
 
@@ -19,9 +18,6 @@ import (
 func (b *Broker) publish(c *conn, pk *packets.Packet) {
 	topic, qos := pk.TopicName, pk.FixedHeader.Qos
 	size := c.promises.oversize(c.read)
-	if len(pk.Payload) >= largePacket {
-		runtime.Gosched() // reading it takes long: small messages go first
-	}
 	if err := b.forbids(c, topic, pk.Payload); err != nil {
 		b.refuse(c, pk, err)
 		return
@@ -49,6 +45,7 @@ func (b *Broker) publish(c *conn, pk *packets.Packet) {
 		c.said.Reset(nil)
 	} else {
 		c.topic = b.collect.Read(&c.said, c.topic, &m, false)
+		c.refund(len(pk.Payload))
 	}
 	relied := m.Ref != nil && qos > 0 && b.file != nil // the answer waits for the file
 	if len(c.said.Items)+len(c.said.Metadata) == 0 && c.waiting.Load() == 0 && !relied {

@@ -6,6 +6,7 @@ import (
 	mochi "github.com/mochi-mqtt/server/v2"
 	"github.com/mochi-mqtt/server/v2/packets"
 
+	"github.com/minitrue/minitrue/chunk/slot"
 	"github.com/minitrue/minitrue/ingest/mqtt/journal"
 )
 
@@ -14,6 +15,7 @@ import (
 func (b *Broker) subscribe(c *conn, pk *packets.Packet) {
 	s := c.session.out
 	codes, had, granted := b.place(c, pk.Filters)
+	b.file.Settle()
 	b.relay.Listen(s.ClientID, granted)
 	ack := packets.Packet{FixedHeader: packets.FixedHeader{Type: packets.Suback}, PacketID: pk.PacketID, ReasonCodes: codes}
 	if slices.Contains(codes, packets.ErrNotAuthorized.Code) {
@@ -28,12 +30,11 @@ func (b *Broker) subscribe(c *conn, pk *packets.Packet) {
 	}
 }
 
-// place gives a session its subscriptions and writes them to the file. codes are those of the
-// SUBACK. had says for each filter whether the session had it before. granted has the accepted
-// filters.
+// place gives a session its subscriptions. codes are those of the SUBACK. had says for each filter
+// whether the session had it before. granted has the accepted filters.
 func (b *Broker) place(c *conn, filters []packets.Subscription) (codes []byte, had []bool, granted []string) {
-	c.takeSlot()
-	defer b.slots.Free()
+	slot.Spend(c.turns, subscribeCost)
+	defer b.slots.Free(c.takeSlot())
 	s := c.session.out
 	codes, had = make([]byte, len(filters)), make([]bool, len(filters))
 	for i, f := range filters {
@@ -45,7 +46,6 @@ func (b *Broker) place(c *conn, filters []packets.Subscription) (codes []byte, h
 		}
 	}
 	b.journal.Remember(s)
-	b.file.Settle()
 	return codes, had, granted
 }
 

@@ -143,12 +143,13 @@ var errBusy = errors.New("too many requests at once: no slot became free in time
 
 // ask waits for a free slot and asks the source.
 func (h *Handler) ask(ctx context.Context, a *answer) (err error) {
-	if err := h.slots.Take(ctx); errors.Is(err, context.Canceled) {
+	ticket, err := h.slots.Take(ctx)
+	if errors.Is(err, context.Canceled) {
 		return err
 	} else if err != nil {
 		return errBusy
 	}
-	defer h.slots.Free()
+	defer h.slots.Free(ticket)
 	q := a.request
 	if q.Operations[0] == raw {
 		sel, err := h.source.Scan(ctx, q.Mint, q.Maxt, q.Matchers...)

@@ -67,10 +67,11 @@ func (a *Answerer) Evaluate(ctx context.Context, request []byte) (answer []byte,
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.o.Timeout)
 	defer cancel()
-	if err := a.free.Take(ctx); err != nil {
+	ticket, err := a.free.Take(ctx)
+	if err != nil {
 		return nil, fmt.Errorf("evaluate for another node: %w", err)
 	}
-	defer a.free.Free()
+	defer a.free.Free(ticket)
 	var many prom.ErrTooManySamples
 	s, names, err := a.some(ctx, p, &pointBudget{max: int64(a.o.MaxSamples)}, int64(a.o.MaxBytes/p.cellBytes()))
 	switch {

@@ -43,22 +43,23 @@ func NewGuard(o GuardOptions) *Guard {
 
 // Admit reports whether a request may access a path that needs a role. If not, Admit has already
 // answered.
-func (g *Guard) Admit(w http.ResponseWriter, r *http.Request, needed Role) bool {
+// name is the user who has logged in, or "".
+func (g *Guard) Admit(w http.ResponseWriter, r *http.Request, needed Role) (name string, ok bool) {
 	if needed == None {
-		return r.Header.Get("Upgrade") == "" || g.known(w, r) // a WebSocket logs in later, or never
+		return "", r.Header.Get("Upgrade") == "" || g.known(w, r) // a WebSocket logs in later, or never
 	}
 	welcome := needed == Read && g.o.Origin != nil && g.o.Origin.MatchString(r.Header.Get("Origin"))
 	if err := g.cross.Check(r); err != nil && !welcome {
 		refuse(w, r, http.StatusForbidden, "a web page of another site has sent this request, and may change nothing here; --web.cors.origin lets it read")
-		return false
+		return "", false
 	}
 	if welcome && r.Method == http.MethodOptions {
 		httputil.SetCORS(w, g.o.Origin, r) // a preflight request: browsers send it without the login
 		w.WriteHeader(http.StatusNoContent)
-		return false
+		return "", false
 	}
 	if g.open() {
-		return g.known(w, r) // any login is accepted
+		return "", g.known(w, r) // any login is accepted
 	}
 	user, err := g.o.Users.Request(r)
 	switch {
@@ -73,9 +74,9 @@ func (g *Guard) Admit(w http.ResponseWriter, r *http.Request, needed Role) bool 
 	case user.Role < needed:
 		refuse(w, r, http.StatusForbidden, fmt.Sprintf("%s has %s, and this needs the role %s", user.Name, user.Role.described(), needed))
 	default:
-		return true
+		return user.Name, true
 	}
-	return false
+	return "", false
 }
 
 // open reports whether everybody may come in.

@@ -18,7 +18,7 @@ func asked(g *Guard, method, target string, needed Role, h header) *httptest.Res
 		r.Header.Set(name, value)
 	}
 	w := httptest.NewRecorder()
-	if g.Admit(w, r, needed) {
+	if _, ok := g.Admit(w, r, needed); ok {
 		w.Code = http.StatusOK
 	}
 	return w

@@ -49,6 +49,9 @@ func Code(err error) int {
 // Refuse sends an error answer and logs it. It adds Retry-After to 429 and 503, and Allow to 405,
 // because all these paths accept only POST.
 func Refuse(w http.ResponseWriter, r *http.Request, code int, text string, retryAfter time.Duration, log *slog.Logger) {
+	if code == http.StatusBadRequest {
+		Wasted(r)
+	}
 	level := slog.LevelDebug // senders repeat their mistakes, so most errors are logged at debug level
 	if code >= http.StatusInternalServerError {
 		level = slog.LevelWarn

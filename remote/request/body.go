@@ -16,6 +16,9 @@ func Read(r *http.Request, buf []byte, limit int64, l *budget.Lease) ([]byte, er
 	if r.ContentLength > limit {
 		return buf[:0], tooLarge
 	}
+	if err := awaitQuota(r); err != nil {
+		return buf[:0], err
+	}
 	return readAll(r.Body, buf, int(min(r.ContentLength+1, 1<<20)), limit, tooLarge, l)
 }
 

@@ -36,6 +36,12 @@ func Plain(r *http.Request, buf []byte, limit int64, l *budget.Lease) ([]byte, e
 // Streams in the other encodings may have any length. Read errors are an [*Error].
 func Open(r *http.Request, limit int64, l *budget.Lease) (io.ReadCloser, error) {
 	encoding := strings.ToLower(strings.TrimSpace(r.Header.Get("Content-Encoding")))
+	if encoding == "snappy" {
+		return openSnappy(r, limit, l)
+	}
+	if err := awaitQuota(r); err != nil {
+		return nil, err
+	}
 	var open func(io.Reader) (io.ReadCloser, error)
 	var memory int64 = inflateMemory
 	switch encoding {
@@ -47,8 +53,6 @@ func Open(r *http.Request, limit int64, l *budget.Lease) (io.ReadCloser, error) 
 		open = zlib.NewReader
 	case "zstd":
 		open, memory = openZstd, zstdWindow
-	case "snappy":
-		return openSnappy(r, limit, l)
 	default:
 		return nil, Errorf(http.StatusUnsupportedMediaType, "the content encoding %.100q is not supported: send gzip, deflate, zstd, snappy or none", encoding)
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/minitrue/minitrue/chunk/slot"
 	"github.com/minitrue/minitrue/cmd/internal/deadline"
@@ -37,6 +38,7 @@ type Options struct {
 // Server is the HTTP server of a node.
 type Server struct {
 	Users  *access.Users  // all users, also those of the file of --web.config.file
+	Quota  slot.Quota     // of the users; without a login, each address is a user
 	Always *http.ServeMux // paths that work before the node is ready; add them before Serve
 
 	l      net.Listener
@@ -57,6 +59,9 @@ func New(l net.Listener, o Options) *Server {
 		l: l, role: o.Role, limit: cmp.Or(o.Limit, deadline.Default), linger: linger,
 	}
 	s.web = webfile.New(o.WebFile, s.Users, o.Listed, deadline.Handler(s, s.limit), o.Logger)
+	promauto.With(o.Registerer).NewCounterFunc(prometheus.CounterOpts{
+		Name: "minitrue_quota_exceeded_total", Help: "Times that work had to wait because its user had used up its share of the processors.",
+	}, func() float64 { return float64(s.Quota.Exceeded()) })
 	o.Guard.Users = s.Users
 	s.guard = access.NewGuard(o.Guard)
 	s.Always.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { notReady(w) })
@@ -93,9 +98,10 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		mux = rest
 		_, pattern = mux.Handler(r)
 	}
-	if s.guard.Admit(w, r, s.role(pattern)) {
-		user := cmp.Or(r.Header.Get("Authorization"), access.Host(r.RemoteAddr))
-		mux.ServeHTTP(w, r.WithContext(slot.WithUser(r.Context(), user)))
+	if user, ok := s.guard.Admit(w, r, s.role(pattern)); ok {
+		ctx, leave := s.Quota.Join(r.Context(), cmp.Or(user, access.Host(r.RemoteAddr)))
+		defer leave()
+		mux.ServeHTTP(w, r.WithContext(ctx))
 	}
 }
 

@@ -27,7 +27,7 @@ func (l lost) journal(session, all int64) *Journal {
 
 // arrive connects a client of MQTT 3.1.1, whose session is kept.
 func arrive(j *Journal, s *Subscriber) *Reader {
-	r := &Reader{Wake: make(chan struct{}, 1), Cut: func() {}}
+	r := &Reader{Wake: func() {}, Cut: func() {}}
 	j.Attach(s, r, Client{Version: 4, Durable: true}, func() bool { return false })
 	return r
 }

@@ -12,7 +12,7 @@ import (
 // Reader is the connection of a client. It takes the client's messages out of the journal. The
 // fields are set before Attach.
 type Reader struct {
-	Wake      chan struct{}   // gets a token, if there is room, when the journal has messages
+	Wake      func()          // tells that Waits has become true; it does not block
 	Cut       func()          // ends the connection, since its client reads too slowly; it does not block
 	Allowed   *access.Filters // topics that the client may get; nil: all
 	Quota     int             // messages that the client may have unacknowledged; 0 means MaxFlights
@@ -35,10 +35,8 @@ func (r *Reader) Waits() bool { return r.news.Load() }
 
 // hear tells that the journal has messages.
 func (r *Reader) hear() {
-	r.news.Store(true)
-	select {
-	case r.Wake <- struct{}{}:
-	default:
+	if !r.news.Swap(true) {
+		r.Wake()
 	}
 }
 
@@ -58,6 +56,19 @@ func (j *Journal) Append(out []byte, r *Reader) []byte {
 		}
 	}
 	return out
+}
+
+// Backlog returns the bytes of the messages that the client has not got yet.
+func (j *Journal) Backlog(r *Reader) (bytes int64) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if s := r.subscriber; s != nil && s.reader == r {
+		for q := range s.fed {
+			_, size := s.backlogIn(q, s.read)
+			bytes += size
+		}
+	}
+	return bytes
 }
 
 // take returns what the connection gets next. More may wait when it sets news.

@@ -40,16 +40,22 @@ func (j *Journal) behind() map[*Subscriber]struct{} {
 // backlog returns how many messages behind a post wait for a session, and their bytes.
 func (s *Subscriber) backlog(seq uint64) (n int, bytes int64) {
 	for _, q := range s.queues {
-		sub := q.readers[s]
-		from := max(seq, sub.Since)
-		if s.reader != nil {
-			m, size := behind(q.live, max(from, s.came))
-			n, bytes = n+m, bytes+size
-		}
-		if s.reader != nil || sub.Qos > 0 {
-			m, size := behind(q.kept, from)
-			n, bytes = n+m, bytes+size
-		}
+		m, size := s.backlogIn(q, seq)
+		n, bytes = n+m, bytes+size
+	}
+	return n, bytes
+}
+
+// backlogIn is backlog for one queue.
+func (s *Subscriber) backlogIn(q *queue, seq uint64) (n int, bytes int64) {
+	sub := q.readers[s]
+	from := max(seq, sub.Since)
+	if s.reader != nil {
+		n, bytes = behind(q.live, max(from, s.came))
+	}
+	if s.reader != nil || sub.Qos > 0 {
+		m, size := behind(q.kept, from)
+		n, bytes = n+m, bytes+size
 	}
 	return n, bytes
 }
@@ -66,13 +72,14 @@ func (j *Journal) shorten(s *Subscriber, most int64) {
 		_, bytes := s.backlog(from + uint64(i))
 		return bytes <= most-most/8
 	}))
+	// Without flights, the file needs no update. A restart shortens the session again.
 	for len(s.flights) > 0 && s.flights[0].seq <= from {
 		s.land()
+		j.save(s, false)
 	}
 	s.read = max(s.read, from)
 	left, _ := s.backlog(from)
 	j.o.Lost(s.ClientID, before-left)
-	j.save(s, false)
 	if s.reader != nil {
 		s.reader.Cut()
 	}
