@@ -23,6 +23,7 @@ type encoder struct {
 	buf   []byte
 	w     io.Writer
 	err   error
+	begun bool // a part was written
 	texts *cache.Table[labelsText]
 }
 
@@ -47,7 +48,7 @@ func (p *encoders) get(w io.Writer) *encoder {
 	if !ok {
 		e = &encoder{texts: p.texts, buf: make([]byte, 0, flushSize+8<<10)}
 	}
-	e.buf, e.w, e.err = e.buf[:0], w, nil
+	e.buf, e.w, e.err, e.begun = e.buf[:0], w, nil, false
 	return e
 }
 
@@ -69,7 +70,7 @@ func (e *encoder) flush() {
 	if e.err == nil {
 		_, e.err = e.w.Write(e.buf)
 	}
-	e.buf = e.buf[:0]
+	e.buf, e.begun = e.buf[:0], true
 }
 
 func (e *encoder) raw(s string)    { e.buf = append(e.buf, s...) }

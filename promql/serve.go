@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/prometheus/prometheus/util/annotations"
@@ -138,6 +139,9 @@ func (a *API) answer(w http.ResponseWriter, r *http.Request, rep reply) {
 		e.strings(infos)
 	}
 	e.raw(`}`)
+	if !e.begun && e.err == nil {
+		w.Header().Set("Content-Length", strconv.Itoa(len(e.buf))) // saves the packet that ends the chunks
+	}
 	if e.flush(); e.err != nil && r.Context().Err() == nil {
 		a.o.Logger.Debug("could not write an answer", "path", r.URL.Path, "err", e.err)
 	}

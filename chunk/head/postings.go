@@ -242,19 +242,20 @@ func (r *Registry) LabelValues(name string, ms ...*labels.Matcher) []string {
 	if !ok {
 		return nil
 	}
-	var values []string
-	if len(ms) == 0 {
-		for _, p := range r.byName[n] {
-			values = append(values, strings.Clone(r.pairs.at(p).value))
-		}
-	} else {
-		seen := map[uint32]bool{}
+	pairs := r.byName[n]
+	if len(ms) > 0 {
+		pairs = nil
+		seen := make(map[uint32]bool, min(len(refs), len(r.byName[n])))
 		for _, ref := range refs {
 			if p := r.pairOf(r.series.at(uint32(ref)), &test{name: n, known: true}); p != 0 && !seen[p] {
 				seen[p] = true
-				values = append(values, strings.Clone(r.pairs.at(p).value))
+				pairs = append(pairs, p)
 			}
 		}
+	}
+	values := slices.Grow([]string(nil), len(pairs))
+	for _, p := range pairs {
+		values = append(values, strings.Clone(r.pairs.at(p).value))
 	}
 	sort.Strings(values)
 	return values

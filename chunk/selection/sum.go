@@ -40,21 +40,23 @@ func (a *adder) all(ctx context.Context) (chunk.Stats, error) {
 	var wg sync.WaitGroup
 	var next atomic.Int64
 	var failed atomic.Pointer[error]
-	for range min(runtime.GOMAXPROCS(0), len(parts)) {
-		wg.Go(func() {
-			var sc scratch
-			for i := int(next.Add(1)) - 1; i < len(parts); i = int(next.Add(1)) - 1 {
-				err := ctx.Err()
-				if err == nil {
-					parts[i], err = a.batch(&sc, i*batch, min((i+1)*batch, a.sel.Len()))
-				}
-				if err != nil {
-					failed.CompareAndSwap(nil, &err)
-					return
-				}
+	work := func() {
+		var sc scratch
+		for i := int(next.Add(1)) - 1; i < len(parts); i = int(next.Add(1)) - 1 {
+			err := ctx.Err()
+			if err == nil {
+				parts[i], err = a.batch(&sc, i*batch, min((i+1)*batch, a.sel.Len()))
 			}
-		})
+			if err != nil {
+				failed.CompareAndSwap(nil, &err)
+				return
+			}
+		}
 	}
+	for range min(runtime.GOMAXPROCS(0), len(parts)) - 1 {
+		wg.Go(work)
+	}
+	work()
 	wg.Wait()
 	total := chunk.NoStats()
 	if err := failed.Load(); err != nil {

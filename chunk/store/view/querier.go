@@ -51,7 +51,7 @@ func (q *source) Series(ctx context.Context, mint, maxt int64, limit int, ms []*
 	var buf []byte
 	var cs []chunk.Chunk
 	for i := range hits {
-		if i%64 == 0 {
+		if i%512 == 511 {
 			runtime.Gosched() // lets short work pass
 		}
 		if !v.any(&hits[i], mint, maxt) {
