@@ -2,6 +2,7 @@ package querytest
 
 import (
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -37,7 +38,11 @@ func (r Random) leaf() string {
 		return r.Selector() + r.modifiers()
 	}
 	f := r.one("rate", "increase", "delta", "sum_over_time", "count_over_time", "avg_over_time", "min_over_time", "max_over_time", "last_over_time", "present_over_time")
-	return fmt.Sprintf("%s(%s[%s]%s)", f, r.Selector(), r.window(), r.modifiers())
+	extended := ""
+	if !strings.HasSuffix(f, "_over_time") {
+		extended = r.one("", "", " anchored", " smoothed")
+	}
+	return fmt.Sprintf("%s(%s[%s]%s%s)", f, r.Selector(), r.window(), extended, r.modifiers())
 }
 
 func (r Random) window() string {

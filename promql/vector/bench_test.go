@@ -1,7 +1,9 @@
 package vector
 
 import (
+	"errors"
 	"fmt"
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -49,5 +51,40 @@ func BenchmarkAvgOverTime(b *testing.B) {
 			b.Fatal(res)
 		}
 		q.Close()
+	}
+}
+
+// BenchmarkIncrease computes the gains of 100 meters for each day of a week. Each query has other
+// windows.
+func BenchmarkIncrease(b *testing.B) {
+	s, err := store.Open(b.TempDir(), store.Options{})
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer s.Close()
+	const day, samples = 24 * time.Hour, 8 * 24 * 60
+	batch := &series.Batch{}
+	for i := range 100 {
+		ls := labels.FromStrings("__name__", "energy_total", "device_id", fmt.Sprint(i))
+		batch.Series = append(batch.Series, series.Entry{Key: series.AppendKey(nil, ls), First: len(batch.Samples), Count: samples})
+		for k := range samples {
+			batch.Samples = append(batch.Samples, series.Sample{T: dataStart + int64(k)*60_000, V: float64(k*(i+7)+k%7) / 1000})
+		}
+	}
+	if err := errors.Join(s.Append(b.Context(), batch), s.Flush(b.Context())); err != nil {
+		b.Fatal(err)
+	}
+	for name, e := range map[string]prom.QueryEngine{"vector": New(newProm(1e9), s, Options{}), "engine": newProm(1e9)} {
+		for _, modifier := range []string{"", "anchored", "smoothed"} {
+			b.Run(name+"/"+modifier, func(b *testing.B) {
+				for b.Loop() {
+					start := time.UnixMilli(dataStart).Add(day + rand.N(day))
+					q := question{text: "increase(energy_total[1d] " + modifier + ")", start: start, end: start.Add(6 * day), step: day}
+					if res := q.ask(b, e, s); res.Err != nil || len(res.Value.(prom.Matrix)) != 100 {
+						b.Fatal(res)
+					}
+				}
+			})
+		}
 	}
 }

@@ -8,12 +8,17 @@ type grid struct {
 	start, step int64
 	n           int
 	back        int64
+
+	// The modifiers anchored and smoothed also read so far before and after each window.
+	behind, ahead int64
 }
 
 func (g *grid) at(i int) int64 { return g.start + int64(i)*g.step }
 
-// span returns the first and the last millisecond covered by windows.
-func (g *grid) span() (mint, maxt int64) { return g.start - g.back + 1, g.at(g.n - 1) }
+// span returns the first and the last millisecond that windows read.
+func (g *grid) span() (mint, maxt int64) {
+	return g.start - g.back - g.behind + 1, g.at(g.n-1) + g.ahead
+}
 
 // cutAbove reports whether the upper bound of a window lies within [lo, hi), and so separates lo
 // and hi.

@@ -135,11 +135,19 @@ func (st steps) planOf(e parser.Expr, fixed bool) (p *plan, ok bool) {
 		e = unwrap(a.Expr)
 	}
 	vs, back, ok := st.function(p, e)
-	if !ok || vs.Anchored || vs.Smoothed || (vs.Timestamp != nil) != fixed {
+	if !ok || (vs.Timestamp != nil) != fixed {
 		return nil, false
 	}
 	if back%time.Millisecond != 0 || vs.OriginalOffset%time.Millisecond != 0 {
 		return nil, false // the engine adds some of these before it cuts off fractions of a ms
+	}
+	if vs.Anchored || vs.Smoothed {
+		if !p.fn.ends() || st.lookback <= 0 || st.lookback%time.Millisecond != 0 {
+			return nil, false
+		}
+		if p.grid.behind = st.lookback.Milliseconds(); vs.Smoothed {
+			p.grid.ahead = p.grid.behind
+		}
 	}
 	if fixed {
 		p.grid.start = *vs.Timestamp

@@ -4,12 +4,7 @@ package vector
 // and the counter resets in between.
 func (w *worker) rates(out []float64) {
 	u, g := &w.u, &w.p.grid
-	counter := w.p.fn != fnDelta
-	w.resets = w.resets[:0]
-	if counter {
-		w.findResets()
-	}
-	resets := w.resets
+	resets := w.findResets()
 	lo, hi := 0, 0
 	for i := range out {
 		end := g.at(i)
@@ -46,8 +41,11 @@ func (w *worker) rates(out []float64) {
 	}
 }
 
-// findResets finds the units that start below the end of the previous unit.
-func (w *worker) findResets() {
+// findResets returns the units that start below the end of the previous unit. A gauge has none.
+func (w *worker) findResets() []int32 {
+	if w.resets = w.resets[:0]; !w.p.fn.rises() {
+		return nil
+	}
 	u := &w.u
 	begin := u.v
 	if u.mixed {
@@ -58,6 +56,7 @@ func (w *worker) findResets() {
 			w.resets = append(w.resets, int32(k))
 		}
 	}
+	return w.resets
 }
 
 // extrapolate returns the factor from the gain between the first and the last sample to the gain in

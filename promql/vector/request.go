@@ -28,7 +28,8 @@ type request struct {
 	K                 int // for topk and bottomk
 	By                []string
 	Without           bool
-	Current           bool `json:",omitempty"` // older nodes refuse it, and their samples are read
+	Current           bool  `json:",omitempty"` // older nodes refuse it, and their samples are read
+	Behind, Ahead     int64 `json:",omitempty"` // of the grid, ms; older nodes refuse them too
 }
 
 type matcher struct {
@@ -57,6 +58,7 @@ func (p *plan) sendable() bool {
 	ranks := p.agg == parser.TOPK || p.agg == parser.BOTTOMK
 	return p.agg != 0 && ranks == (p.k > 0) && p.k <= mostK && p.newNames().fixed != "" &&
 		(!p.current || p.fn == fnSelect) && p.k >= 0 && 0 < g.n && g.n <= mostSteps && 0 < g.step && g.step <= mostTime/int64(g.n) && 0 < g.back && within(g.back) && within(g.start) &&
+		0 <= g.ahead && g.ahead <= g.behind && within(g.behind) && (g.behind == 0 || p.fn.ends()) &&
 		within(p.coarsest) && p.coarsest >= 0 && !math.IsNaN(p.window) && !math.IsInf(p.window, 0) &&
 		len(p.matchers) <= mostLabels && len(p.by) <= mostLabels && slices.IsSorted(p.by) &&
 		// JSON would change them.
@@ -67,6 +69,7 @@ func (p *plan) sendable() bool {
 func (p *plan) request() ([]byte, error) {
 	g := p.grid
 	q := request{Start: g.start, Step: g.step, Back: g.back, Steps: g.n, Resolution: p.resolution(), Window: p.window, K: p.k, By: p.by, Without: p.without, Current: p.current}
+	q.Behind, q.Ahead = g.behind, g.ahead
 	for name, f := range functions {
 		if f == p.fn {
 			q.Function = name
@@ -94,7 +97,7 @@ func planFrom(b []byte) (*plan, error) {
 	if err := d.Decode(&q); err != nil {
 		return nil, fmt.Errorf("%w: %w", errPlan, err)
 	}
-	p := &plan{grid: grid{q.Start, q.Step, q.Steps, q.Back}, window: q.Window, agg: aggregations[q.Aggregation], k: q.K, by: q.By, without: q.Without, coarsest: q.Resolution, current: q.Current}
+	p := &plan{grid: grid{q.Start, q.Step, q.Steps, q.Back, q.Behind, q.Ahead}, window: q.Window, agg: aggregations[q.Aggregation], k: q.K, by: q.By, without: q.Without, coarsest: q.Resolution, current: q.Current}
 	if q.Function != "" {
 		if p.fn = functions[q.Function]; p.fn == fnSelect {
 			return nil, fmt.Errorf("%w: it has the function %.50q", errPlan, q.Function)
@@ -130,12 +133,12 @@ func (p *plan) part(from, to int) *plan {
 	return &c
 }
 
-// first returns the first window that ends at or after a time (ms), or n.
+// first returns the first window that reads up to a time (ms) or further, or n.
 func (g *grid) first(t int64) int {
-	if t <= g.start {
+	if t <= g.start+g.ahead {
 		return 0
 	}
-	if t > g.at(g.n-1) {
+	if t -= g.ahead; t > g.at(g.n-1) {
 		return g.n
 	}
 	return int((t - g.start + g.step - 1) / g.step)

@@ -126,9 +126,12 @@ func (u *units) addChunk(f fn, s *chunk.Stats) error {
 
 // addBucket adds a bucket. If its statistics are not enough, it adds the samples that the engine
 // would see. It leaves a plan to the engine if the answer needs an annotation: for steps or windows
-// within a bucket, and for counters below zero.
+// within a bucket, for counters below zero, and for anchored and smoothed.
 func (u *units) addBucket(p *plan, s *chunk.Stats) error {
 	g := &p.grid
+	if g.behind > 0 {
+		return errUnfit
+	}
 	cut := g.cut
 	if p.fn.lasts() {
 		cut = g.cutAbove

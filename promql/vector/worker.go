@@ -120,7 +120,11 @@ func (w *worker) evaluate(i int, need chunk.Need) (err error) {
 	case fnSelect, fnLast:
 		w.lasts(w.out)
 	case fnRate, fnIncrease, fnDelta:
-		w.rates(w.out)
+		if w.p.grid.behind > 0 {
+			w.extendedRates(w.out)
+		} else {
+			w.rates(w.out)
+		}
 	case fnSum, fnAvg:
 		return w.sums(w.out)
 	case fnCount:
@@ -148,7 +152,7 @@ func (w *worker) addCut(c *chunk.Chunk, samples bool) error {
 			w.warm(c, w.u.t[from:], w.u.v[from:])
 		}
 		return err
-	case samples || g.n > 1:
+	case samples || g.n > 1 || g.behind > 0:
 		x.appendTo(&w.u)
 		return nil
 	}
