@@ -103,20 +103,23 @@ func (q *request) appendResult(b []byte, r *row, previous map[string]float64) []
 }
 
 func (q *request) appendNumber(b []byte, operation string, r *row, previous map[string]float64) []byte {
-	if r.has(operation) {
-		f := r.result(operation)
-		if q.fill == fillPrevious {
-			previous[operation] = f
-		}
+	if f, ok := q.number(operation, r, previous); ok {
 		return appendNumber(b, f)
-	}
-	if f, ok := previous[operation]; ok {
-		return appendNumber(b, f)
-	}
-	if q.fill == fillZero {
-		return append(b, '0')
 	}
 	return append(b, "null"...)
+}
+
+// number returns the result of an operation, or the value that fills its gap.
+func (q *request) number(operation string, r *row, previous map[string]float64) (f float64, ok bool) {
+	if !r.has(operation) {
+		f, ok = previous[operation]
+		return f, ok || q.fill == fillZero
+	}
+	f = r.result(operation)
+	if q.fill == fillPrevious {
+		previous[operation] = f
+	}
+	return f, true
 }
 
 func appendCount(b []byte, s *chunk.Stats) []byte {

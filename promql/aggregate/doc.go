@@ -28,7 +28,7 @@
 //     has its full length; longer ones begin by the clock.
 //   - fill is the result of an interval without samples: null, 0, previous, or none to leave out
 //     the interval.
-//   - format is json, or csv for spreadsheets. Its times are those of the timezone.
+//   - format is json, parquet, or csv for spreadsheets. Times in CSV are those of the timezone.
 //   - limit is how many samples a page of the operation raw has.
 //
 // A GET has the same fields as parameters. A list is a repeated parameter, or its values are

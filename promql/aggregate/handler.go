@@ -128,10 +128,12 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request, start time.Time)
 	if next != "" {
 		w.Header().Set("Next-Time", next)
 	}
-	if q.csv {
-		w.Header().Set("Content-Type", "text/csv; charset=utf-8")
-		w.Header().Set("Content-Disposition", `attachment; filename="query.csv"`)
-		return a.appendCSV(nil), nil
+	if q.file != "" {
+		b, err := a.file(w.Header())
+		if err != nil {
+			return nil, h.failed(err)
+		}
+		return b, nil
 	}
 	return a.append(make([]byte, 0, 256+rowText*len(a.groups)*len(q.starts))), nil
 }

@@ -94,7 +94,7 @@ func TestMalformedRequests(t *testing.T) {
 		{"a zone without an interval", `{` + ok + `,"timezone":"Europe/Berlin"}`, "timezone", "interval"},
 		{"a filling without an interval", `{` + ok + `,"fill":"none"}`, "fill", "interval"},
 		{"an unknown filling", `{` + ok + `,"fill":"linear"}`, "fill", "none, null, previous or 0"},
-		{"an unknown format", `{` + ok + `,"format":"xml"}`, "format", "json or csv"},
+		{"an unknown format", `{` + ok + `,"format":"xml"}`, "format", "json, csv or parquet"},
 		{"a limit for a number", `{` + ok + `,"limit":5}`, "limit", "operation raw"},
 		{"no points", `{"metric_name":"m","operation":"raw","limit":0}`, "limit", "from 1 to 1000000"},
 		{"half a point", `{"metric_name":"m","operation":"raw","limit":0.5}`, "limit", "from 1 to 1000000"},

@@ -21,8 +21,8 @@ type request struct {
 	zone     *time.Location // nil means UTC
 	fill     string         // "" means fillNull
 	starts   []int64        // of the intervals, in ms
-	csv      bool
-	limit    int // points of a page; 0 means none was given
+	file     string         // format of the answer: csv or parquet; "" means JSON
+	limit    int            // points of a page; 0 means none was given
 }
 
 // pageSize returns how many points an answer has.
@@ -30,7 +30,7 @@ func (q *request) pageSize() int {
 	switch {
 	case q.limit > 0:
 		return q.limit
-	case q.csv:
+	case q.file != "":
 		return maxPoints
 	}
 	return defaultPoints
@@ -88,7 +88,7 @@ func (q *request) divide() *jsonapi.Error {
 		return jsonapi.Errorf(http.StatusBadRequest, "operation", "raw returns the samples of each series: leave out interval and group_by")
 	case !isRaw && q.limit > 0:
 		return jsonapi.Errorf(http.StatusBadRequest, "limit", "limit is about the operation raw: leave it out")
-	case q.interval == (interval{}) && q.zone != nil && !q.csv:
+	case q.interval == (interval{}) && q.zone != nil && q.file != "csv":
 		return jsonapi.Errorf(http.StatusBadRequest, "timezone", "timezone is about intervals and CSV: add an interval, or leave it out")
 	case q.interval == (interval{}) && q.fill != "":
 		return jsonapi.Errorf(http.StatusBadRequest, "fill", "fill is about intervals: add an interval, or leave it out")
@@ -183,10 +183,13 @@ func (q *request) setFill(value any) *jsonapi.Error {
 }
 
 func (q *request) setFormat(value any) *jsonapi.Error {
-	if value != "json" && value != "csv" {
-		return jsonapi.Errorf(http.StatusBadRequest, "format", "format must be json or csv")
+	switch value {
+	case "json":
+	case "csv", "parquet":
+		q.file = value.(string)
+	default:
+		return jsonapi.Errorf(http.StatusBadRequest, "format", "format must be json, csv or parquet")
 	}
-	q.csv = value == "csv"
 	return nil
 }
 

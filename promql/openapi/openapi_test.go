@@ -106,7 +106,7 @@ func TestFields(t *testing.T) {
 		"group_by": {`["*"]`, `["device_id","x"]`, `"device_id"`, `null`, `[]`, `[""]`, `["a","a"]`, `"metric_name"`, `[3]`},
 		"interval": {`"15m"`, `"6h"`, `"1d"`, `"1w"`, `"1mo"`, `"3mo"`, `"1y"`, `null`, `"2d"`, `"5mo"`, `"1M"`, `60`, `""`},
 		"timezone": {`"Europe/Berlin"`, `"UTC"`, `null`, `""`, `1`}, "fill": {`"none"`, `"null"`, `"previous"`, `"0"`, `0`, `null`, `"linear"`, `1`},
-		"format": {`"json"`, `"csv"`, `null`, `"xml"`, `1`}, "limit": {`1`, `1000000`, `null`, `0`, `1000001`, `1.5`, `"x"`}, "unknown": {`1`},
+		"format": {`"json"`, `"csv"`, `"parquet"`, `null`, `"xml"`, `1`}, "limit": {`1`, `1000000`, `null`, `0`, `1000001`, `1.5`, `"x"`}, "unknown": {`1`},
 	}
 	for field, all := range values {
 		for _, value := range all {
@@ -126,7 +126,7 @@ func TestFields(t *testing.T) {
 				t.Errorf("%s: %d %s, but the description says %v", body, status, answer, err)
 			}
 			name := map[bool]string{true: "Answer", false: "Error"}[status == 200]
-			if err := validate(schema(name), answer); err != nil && value != `"csv"` {
+			if err := validate(schema(name), answer); err != nil && value != `"csv"` && value != `"parquet"` {
 				t.Errorf("%s: the answer %s is no %s: %v", body, answer, name, err)
 			}
 		}
