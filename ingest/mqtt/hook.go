@@ -65,14 +65,16 @@ func (h *hook) admit(c *conn, cl *mochi.Client, pk packets.Packet) (packets.Code
 	if c.user = user; user != nil {
 		cl.Properties.Username = []byte(user.Name) // a certificate may have named the user
 	}
+	if !h.b.enterUser(c) {
+		return packets.ErrServerUnavailable, "user_connections"
+	}
+	c.join() // another user may take the client id during this wait
 	old, known := h.b.server.Clients.Get(cl.ID)
 	switch {
 	case len(cl.ID) > maxClientID:
 		return packets.ErrClientIdentifierNotValid, "client_id"
 	case known && user != nil && !bytes.Equal(old.Properties.Username, cl.Properties.Username):
 		return packets.ErrNotAuthorized, "client_id"
-	case !h.b.enterUser(c):
-		return packets.ErrServerUnavailable, "user_connections"
 	}
 	if pk.Connect.WillFlag && h.b.forbids(c, pk.Connect.WillTopic, pk.Connect.WillPayload) != nil {
 		return packets.ErrNotAuthorized, "will"
@@ -95,7 +97,6 @@ func (h *hook) OnSessionEstablish(cl *mochi.Client, pk packets.Packet) {
 	if c.user != nil {
 		c.reader.Allowed = &c.user.Subscribe
 	}
-	c.join()
 	c.session = h.b.sessions.attach(cl.ID, pk.Connect.Clean || h.ends(cl.ID), c.user.name(), c.RemoteAddr().String(), c)
 	c.client.Store(cl)
 }

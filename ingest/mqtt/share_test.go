@@ -8,6 +8,7 @@ import (
 
 	"github.com/minitrue/minitrue/chunk/slot"
 	"github.com/minitrue/minitrue/ingest/mqtt/mqtttest"
+	"github.com/minitrue/minitrue/remote/access"
 )
 
 // A user over its quota gets no deliveries. Its readings and pings are still answered.
@@ -49,5 +50,36 @@ func TestQuotaLosesNoMessage(t *testing.T) {
 		if first, body := to.packet(); first != 0x30 || len(body) != 3+n {
 			t.Fatalf("got packet %#x with %d bytes, want a message of %d", first, len(body), n)
 		}
+	}
+}
+
+// A client that waits for its quota cannot take the session that another user begins meanwhile.
+func TestQuotaOpensNoSessionOfAnotherUser(t *testing.T) {
+	t.Parallel()
+	var q slot.Quota
+	anns, annsHash := access.NewToken()
+	bobs, bobsHash := access.NewToken()
+	b := startBroker(t, &mqtttest.Memory{}, BrokerOptions{Quota: &q, Users: access.New([]access.User{
+		{Name: "ann", Role: access.Write, Token: annsHash}, {Name: "bob", Role: access.Write, Token: bobsHash},
+	}, access.Options{})})
+	q.Join(t.Context(), "bob")
+	user, _ := q.Join(t.Context(), "ann")
+	ann, bob := dial(t, b.Addr().String()), dial(t, b.Addr().String())
+	for slot.Charge(user, time.Millisecond) < 2*time.Second {
+		continue
+	}
+	ann.send(login("same", "ann", anns))
+	mqtttest.Eventually(t, func() string {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		if b.many["user ann"] == 0 {
+			return "ann has not logged in"
+		}
+		return ""
+	})
+	bob.send(login("same", "bob", bobs))
+	_, first := bob.packet()
+	if _, second := ann.packet(); first[1] == second[1] {
+		t.Errorf("both users got the code %d", first[1])
 	}
 }
