@@ -64,6 +64,10 @@ type attackers struct {
 
 // command starts the process. Its clients wait for begin.
 func command(ctx context.Context, args []string) (a *attackers, err error) {
+	// Linux takes a core for busy while a nice process runs there, but not one of the class idle.
+	if exec.CommandContext(ctx, "chrt", "--idle", "0", "true").Run() == nil {
+		args = append([]string{"chrt", "--idle", "0"}, args...)
+	}
 	a = &attackers{cmd: exec.CommandContext(ctx, "nice", append([]string{"-n", "19"}, args...)...)}
 	a.cmd.Stderr = os.Stderr
 	if a.in, err = a.cmd.StdinPipe(); err == nil {
