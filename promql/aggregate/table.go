@@ -152,8 +152,8 @@ func (t *table) labels(ls labels.Labels) []parquet.Value {
 	return cells
 }
 
-// next returns what a file cannot say: where the next page begins. A page that nobody asked for is an
-// error, because a file would look complete.
+// next returns what a file cannot say: where the next page begins. A page that nobody asked for is
+// an error, because a file would look complete.
 func (a *answer) next() (time string, err error) {
 	switch {
 	case a.points == nil || !a.points.more:

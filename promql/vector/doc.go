@@ -3,7 +3,7 @@
 // expressions: an instant selector, rate, increase and delta, and sum, count, avg, min, max, last
 // and present _over_time. They may stand alone or under sum, count, avg, min, max and group.
 // Prometheus's engine evaluates everything around them from their points, and all other queries on
-// its own.
+// its own. The package also knows the modifiers anchored and smoothed of rate, increase and delta.
 //
 //	query ─▶ plan ─▶ scan ─▶ groups ─▶ partial per part ─▶ merge ─▶ finish ─▶ answer
 //	          │                  (series → units → windows)              └─▶ splice ─▶ engine
