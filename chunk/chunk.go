@@ -41,14 +41,14 @@ type Chunk struct {
 	Encoding Encoding
 	Times    []byte // Dense only: the times relative to MinTime
 	Data     []byte // the samples; Dense: the values
-	Serial   uint64 // unique in this process for a chunk from a file; 0 for all others
+	MaxPause int64  // no two adjacent samples are further apart (ms); 0 means unknown
 }
 
-// Need decides which chunks come with data, by serial and times (ms). A nil Need means all.
-type Need func(serial uint64, mint, maxt int64) bool
+// Need decides which chunks come with data, by their times (ms). A nil Need means all.
+type Need func(mint, maxt int64) bool
 
 // NeedNone is the [Need] of callers that use only statistics.
-func NeedNone(uint64, int64, int64) bool { return false }
+func NeedNone(int64, int64) bool { return false }
 
 // Decode returns the chunk as a Prometheus chunk. It encodes Dense as XOR, and does not copy the
 // others. It returns an error for an unknown encoding, or a chunk without a whole header.

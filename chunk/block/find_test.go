@@ -32,6 +32,7 @@ func TestFind(t *testing.T) {
 	}
 }
 
+// Only the last five samples of a series count.
 func TestSeldom(t *testing.T) {
 	minute := int64(60_000)
 	many := make([]float64, 120)
@@ -42,9 +43,10 @@ func TestSeldom(t *testing.T) {
 		{newSeries(labels.FromStrings("__name__", "c")), []chunk.Chunk{xorChunk(t, 0, minute, many[:60]...), xorChunk(t, 100*minute, minute, many[:20]...)}},
 		{newSeries(labels.FromStrings("__name__", "d")), []chunk.Chunk{xorChunk(t, 0, minute, many[:60]...)}},
 		{newSeries(labels.FromStrings("__name__", "e")), []chunk.Chunk{xorChunk(t, 70*minute, 1000, 1, 1, 1)}},
+		{newSeries(labels.FromStrings("__name__", "f")), []chunk.Chunk{xorChunk(t, 0, minute, many[:60]...), xorChunk(t, 100*minute, minute, many[:4]...)}},
 	})
 	got, err := openBlock(t, filepath.Join(root, m.ULID.String())).Seldom()
-	if want := []uint32{1, 2, 4}; err != nil || !slices.Equal(got, want) {
+	if want := []uint32{1, 4, 5}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("%v, %v, want %v", got, err, want)
 	}
 }

@@ -183,13 +183,10 @@ func (g *group) row(row uint32) Row {
 	}
 }
 
-// Serial returns the serial number of a row's chunk.
-func (b *Block) Serial(r Row) uint64 { return b.number(r.Num) }
-
 // Chunk returns the chunk of a row, verified. Its bytes are read-only. They stay valid after the
 // block is closed.
 func (b *Block) Chunk(r Row) (chunk.Chunk, error) {
-	c := chunk.Chunk{Stats: r.Stats, Encoding: r.Encoding, Serial: b.Serial(r)}
+	c := chunk.Chunk{Stats: r.Stats, Encoding: r.Encoding}
 	g, err := b.rows.group(r.Num, 0)
 	if err != nil {
 		return c, err

@@ -1,53 +1,51 @@
 package block
 
 import (
-	"encoding/binary"
 	"fmt"
 
+	"github.com/minitrue/minitrue/chunk"
 	"github.com/minitrue/minitrue/chunk/pace"
 )
 
-// Seldom returns the ordinals of the series that report seldom, ascending: those that
-// [pace.Seldom] finds by the times and counts of their chunks. It reads them once, and the cache
-// keeps the result.
+// Seldom returns the ordinals of the series that may report seldom at their end, ascending; see
+// [pace.Tail]. It reads the times once, and the cache keeps the result.
 func (b *Block) Seldom() ([]uint32, error) {
-	if d := b.seldom.value.Load(); d != nil && b.seldom.used.Load() {
-		return d.places, nil
-	}
-	return b.findSeldom()
-}
-
-func (b *Block) findSeldom() ([]uint32, error) {
 	d, err := b.cache.get(&b.seldom, func() (*decoded, error) {
 		var found []uint32
-		var s pace.Seldom
-		last := uint32(0)
-		end := func() {
-			if s.Until(b.meta.MaxTime) {
-				found = append(found, last)
-			}
-			s.From(b.meta.MinTime)
-		}
-		s.From(b.meta.MinTime)
-		for _, rg := range b.rows.groups {
-			g, err := b.rows.load(rg, 1<<colSeries|1<<colMinTime|1<<colMaxTime|1<<colSamples)
-			if err != nil {
-				return nil, fmt.Errorf("find series that report seldom: %w", err)
-			}
-			ords, mint, maxt, samples := g.values[colSeries], g.values[colMinTime], g.values[colMaxTime], g.values[colSamples]
-			for i := range g.n {
-				if ord := binary.LittleEndian.Uint32(ords[4*i:]); ord != last {
-					end()
-					last = ord
+		var g group
+		for ord := range b.index.Series {
+			var tail pace.Tail
+			for from, to := b.index.RowsOf(ord); from < to && !tail.Done(); to-- {
+				c, err := b.times(&g, to-1)
+				if err != nil {
+					return nil, fmt.Errorf("find series that report seldom: %w", err)
 				}
-				s.Add(int64(binary.LittleEndian.Uint64(mint[8*i:])), int64(binary.LittleEndian.Uint64(maxt[8*i:])), uint64(binary.LittleEndian.Uint32(samples[4*i:])))
+				tail.Prepend(&c)
+			}
+			if tail.Seldom() {
+				found = append(found, ord)
 			}
 		}
-		end()
-		return &decoded{places: found}, nil
+		return &decoded{places: found}, b.Err()
 	})
 	if err != nil {
 		return nil, err
 	}
 	return d.places, nil
+}
+
+// times returns the chunk of a row with its counts and times. g keeps the row group between calls.
+func (b *Block) times(g *group, row uint32) (c chunk.Chunk, err error) {
+	if g.rowGroup == nil || row-g.first >= uint32(g.n) {
+		if *g, err = b.rows.group(row, 1<<colEncoding|1<<colMinTime|1<<colMaxTime|1<<colSamples|1<<colStale); err != nil {
+			return c, err
+		}
+	}
+	r := g.row(row)
+	if r.Encoding == chunk.XOR {
+		return b.Chunk(r)
+	}
+	c.Stats, c.Encoding = r.Stats, r.Encoding
+	c.Times, err = b.rows.timesOf(g.rowGroup, row-g.first)
+	return c, err
 }

@@ -64,3 +64,29 @@ func (c *intColumn) regular(t []int64, first int64) bool {
 	}
 	return true
 }
+
+// Pauses reports whether two adjacent times in a column of n times are more than limit apart, or if
+// the bytes are damaged. Usually the header shows that they are not.
+func Pauses(b []byte, n int, limit int64) bool {
+	if len(b) < 2 || n < 2 {
+		return true
+	}
+	c, ok := parseInts(b[2:], b[0], b[1], n-1)
+	if ok && c.order == 1 && c.count == 0 && c.dict == nil && c.step > 0 {
+		if most := float64(c.base) + math.Ldexp(float64(c.size), int(c.low)) - 1; most*float64(c.step) <= float64(limit) {
+			return false
+		}
+	}
+	var t [MaxSamples]int64
+	return !DecodeTimes(t[:n], b, 0) || Apart(t[:n], limit)
+}
+
+// Apart reports whether two adjacent times are more than limit apart.
+func Apart(t []int64, limit int64) bool {
+	for i := 1; i < len(t); i++ {
+		if t[i]-t[i-1] > limit {
+			return true
+		}
+	}
+	return false
+}

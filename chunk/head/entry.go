@@ -24,6 +24,7 @@ type entry struct {
 	nacc     uint8   // number of bits in acc
 	leading  uint8   // leading zeros of the last XOR; noLeading before the first
 	trailing uint8
+	pause    uint8 // bits of the longest pause (ms) within any chunk
 }
 
 const noLeading = 0xff
@@ -63,6 +64,7 @@ func (m *Memtable) append(e *entry, t int64, v float64) {
 		e.delta = delta
 		m.putXOR(e, v)
 	}
+	e.pause = max(e.pause, uint8(bits.Len64(uint64(e.delta))))
 	e.t, e.v = t, v
 	e.count++
 }

@@ -35,7 +35,7 @@ func (m *Memtable) scan(dst []chunk.Chunk, buf *[]byte, ref Ref, mint, maxt int6
 	dst, open, late := m.copied(dst, buf, p.entry(ref), mint, maxt, need)
 	p.mu.Unlock()
 	if open.Samples > 0 && open.MinTime <= maxt {
-		unwanted := need != nil && !need(0, open.MinTime, open.MaxTime)
+		unwanted := need != nil && !need(open.MinTime, open.MaxTime)
 		if measured || unwanted {
 			stats, err := open.Measure()
 			if err != nil {
@@ -80,8 +80,8 @@ func (m *Memtable) copied(dst []chunk.Chunk, buf *[]byte, e *entry, mint, maxt i
 			break // closed chunks are in time order
 		}
 		if c.MinTime <= maxt {
-			out := chunk.Chunk{Stats: c.Stats, Encoding: chunk.XOR}
-			if need == nil || need(0, c.MinTime, c.MaxTime) {
+			out := chunk.Chunk{Stats: c.Stats, Encoding: chunk.XOR, MaxPause: 1 << e.pause}
+			if need == nil || need(c.MinTime, c.MaxTime) {
 				out.Data = m.bytes(grown(buf, sizeOf(c.words, c.nacc)), uint16(c.Samples), c.words, c.head, c.acc, c.nacc)
 			}
 			dst = append(dst, out)
@@ -100,7 +100,7 @@ func (m *Memtable) copied(dst []chunk.Chunk, buf *[]byte, e *entry, mint, maxt i
 
 // open copies the open chunk of an entry, with its times and count.
 func (m *Memtable) open(buf *[]byte, e *entry) chunk.Chunk {
-	c := chunk.Chunk{Stats: chunk.NoStats(), Encoding: chunk.XOR}
+	c := chunk.Chunk{Stats: chunk.NoStats(), Encoding: chunk.XOR, MaxPause: 1 << e.pause}
 	c.Data = m.bytes(grown(buf, sizeOf(e.words, e.nacc)), e.count, e.words, e.head, e.acc, e.nacc)
 	c.MinTime, _ = binary.Varint(c.Data[2:]) // the first time follows the count
 	c.MaxTime, c.Samples = e.t, uint64(e.count)

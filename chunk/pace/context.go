@@ -20,8 +20,8 @@ func Follow(ctx context.Context) context.Context { return with(ctx, follow) }
 // Follows reports whether selectors follow the pace of each series.
 func Follows(ctx context.Context) bool { return has(ctx, follow) }
 
-// WithOlder returns a context in which a scan also returns series that report seldom, with their
-// chunks since [From].
+// WithOlder returns a context in which a scan also returns series that report seldom, with the
+// earlier chunks that show their pace.
 func WithOlder(ctx context.Context) context.Context { return with(ctx, older) }
 
 // WantsOlder reports whether a scan also returns series that report seldom.

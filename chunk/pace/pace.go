@@ -22,7 +22,7 @@ const Pauses = 6
 const (
 	memory = int64(50 * time.Hour / time.Millisecond) // readings that are older do not count
 	often  = 2 * Least / 5                            // a usual pause up to this changes nothing
-	few    = 2                                        // samples that do not show a pace
+	brisk  = Pauses/2 + 2                             // so many samples with short pauses outweigh all earlier pauses
 )
 
 // From returns the time from which samples matter to a reader from mint on. Times are in ms.
@@ -33,53 +33,58 @@ func From(mint int64) int64 {
 	return mint - most - memory
 }
 
-// Seldom finds out whether a series may report seldom. It looks only at the times and counts of its
-// chunks in a range of time.
-type Seldom struct {
-	open    bool // a part of the range has no sample in the last 5 minutes
-	long    bool // there is a long pause between two samples
+// Tail finds out whether the last reading of a series may be current for more than 5 minutes. It
+// gets the chunks from the last one backwards. The zero value is ready.
+type Tail struct {
 	samples uint64
-	last    int64 // time of the last sample
+	first   int64 // time of the earliest sample so far
+	long    bool  // a pause is long
 }
 
-// From begins with the start of the range (ms).
-func (s *Seldom) From(mint int64) { *s = Seldom{last: mint - 1} }
-
-// Add adds a chunk, in time order.
-func (s *Seldom) Add(mint, maxt int64, samples uint64) {
-	apart := mint-s.last > Least
-	s.open = s.open || apart
-	s.long = s.long || apart && s.samples > 0 || maxt-mint > often*int64(samples-1)
-	s.samples += samples
-	s.last = maxt
+// Prepend adds the chunk before those that were added. It needs no values.
+func (t *Tail) Prepend(c *chunk.Chunk) {
+	t.long = t.long || t.samples > 0 && t.first-c.MaxTime > often || c.Pauses(often)
+	t.samples, t.first = t.samples+c.Samples, c.MinTime
 }
 
-// Until ends with the end of the range. It reports whether the series may report seldom. A few
-// samples may be one reading that was sent again.
-func (s *Seldom) Until(maxt int64) bool {
-	s.open = s.open || maxt+1-s.last > Least
-	return s.long || s.samples <= few || s.open && s.samples <= Pauses
-}
+// Done reports whether earlier chunks would change nothing.
+func (t *Tail) Done() bool { return t.long || t.samples >= brisk }
 
-// Gap reports whether a reader of [mint, maxt] may miss readings that are still current. The chunks
-// are those in this range, in time order.
+// Seldom reports whether the last reading may be current for more than 5 minutes.
+func (t *Tail) Seldom() bool { return t.long || t.samples < brisk }
+
+// Gap reports whether a reader of [mint, maxt] (ms) may miss readings that are still current. That
+// takes 5 minutes without a sample. The chunks are in time order. A reader does not look into a
+// chunk without data, so a gap in there may go unnoticed.
+//
+// Buckets have lost their times. They show a gap only if they have few samples or long pauses.
 func Gap(cs []chunk.Chunk, mint, maxt int64) bool {
-	if len(cs) == 1 { // most instant queries
-		c := &cs[0]
-		if c.MinTime < mint+Least && c.MaxTime > maxt-Least && c.MaxTime-c.MinTime <= often*int64(c.Samples-1) {
-			return false
+	if len(cs) == 0 {
+		return true
+	}
+	samples, coarse := uint64(0), false
+	for i := range cs {
+		c, limit := &cs[i], Least
+		if c.Encoding == chunk.Downsampled {
+			coarse, limit = true, often
+		}
+		if i > 0 && c.MinTime-cs[i-1].MaxTime > Least || c.Pauses(limit) {
+			return true
+		}
+		samples += c.Samples
+	}
+	open := cs[0].MinTime >= mint+Least || cs[len(cs)-1].MaxTime <= maxt-Least
+	return open && (!coarse || samples <= Pauses)
+}
+
+// Holds reports whether [Hold] would repeat a reading for a reader from mint (ms) on.
+func Holds(s *chunk.Columns, mint int64) bool {
+	for i, t := range s.T {
+		if (i+1 == len(s.T) || s.T[i+1]-t > Least && s.T[i+1] > mint) && Current(s, i) > Least {
+			return true
 		}
 	}
-	return gap(cs, mint, maxt)
-}
-
-func gap(cs []chunk.Chunk, mint, maxt int64) bool {
-	var s Seldom
-	s.From(mint)
-	for i := range cs {
-		s.Add(cs[i].MinTime, cs[i].MaxTime, cs[i].Samples)
-	}
-	return s.Until(maxt) && (s.open || s.long)
+	return false
 }
 
 // Current returns how long (ms) sample i is current. The samples are in time order. After a stale

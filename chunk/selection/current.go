@@ -74,11 +74,14 @@ func isHistogram(c chunk.Chunk) bool { return c.Encoding.IsHistogram() }
 func (s *current) hold(dst []chunk.Chunk, from int) ([]chunk.Chunk, error) {
 	held := pace.Gap(dst[from:], s.mint, s.maxt) && !slices.ContainsFunc(dst[from:], isHistogram)
 	if !held && !s.times {
-		return dst, nil
+		return s.unchanged(dst, from)
 	}
 	readings, err := s.readings(dst[from:])
 	if err != nil {
 		return nil, err
+	}
+	if !s.times && !pace.Holds(&readings, s.mint) {
+		return s.unchanged(dst, from)
 	}
 	if held {
 		all := readings
@@ -86,6 +89,18 @@ func (s *current) hold(dst []chunk.Chunk, from int) ([]chunk.Chunk, error) {
 		pace.Hold(&readings, &all, s.mint, s.maxt)
 	}
 	return s.encode(dst[:from], readings)
+}
+
+// unchanged removes the history from the chunks dst[from:]. Chunks from memory came with data in
+// the place of statistics, so they get these too.
+func (s *current) unchanged(dst []chunk.Chunk, from int) (_ []chunk.Chunk, err error) {
+	own := slices.DeleteFunc(dst[from:], func(c chunk.Chunk) bool { return c.MaxTime < s.mint })
+	for i := 0; i < len(own) && err == nil; i++ {
+		if own[i].Encoding == chunk.XOR {
+			own[i].Stats, err = own[i].Measure()
+		}
+	}
+	return dst[:from+len(own)], err
 }
 
 // encode appends the samples in the range to dst, as chunks. They are longer than those of a block,

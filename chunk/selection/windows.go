@@ -64,7 +64,7 @@ func (w *Windows) whole(lo, hi int64) bool {
 }
 
 // Need reports whether a chunk must be decoded for Add. It is a [chunk.Need].
-func (w *Windows) Need(_ uint64, lo, hi int64) bool { return !w.whole(lo, hi) }
+func (w *Windows) Need(lo, hi int64) bool { return !w.whole(lo, hi) }
 
 // Add adds the float samples of a chunk to the rows of their windows. cols is memory for decoding.
 func (w *Windows) Add(rows []chunk.Stats, cols *chunk.Columns, c *chunk.Chunk) error {

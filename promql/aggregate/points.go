@@ -61,7 +61,7 @@ func readPoints(ctx context.Context, sel selection.Selection, mint, maxt int64, 
 		err := ctx.Err()
 		if err == nil {
 			buf = buf[:0]
-			chunks, err = sel.Chunks(chunks[:0], &buf, i, func(_ uint64, lo, _ int64) bool { return lo <= p.until })
+			chunks, err = sel.Chunks(chunks[:0], &buf, i, func(lo, _ int64) bool { return lo <= p.until })
 		}
 		if err == nil {
 			err = p.add(i, chunks, mint)

@@ -49,7 +49,7 @@ func NewAnswerer(local Source, o AnswererOptions) *Answerer {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Answerer{evaluator: evaluator{source: local, log: o.Logger, hot: newHotChunks()}, o: o, free: slot.New(o.Concurrency)}
+	return &Answerer{evaluator: evaluator{source: local, log: o.Logger}, o: o, free: slot.New(o.Concurrency)}
 }
 
 // Evaluate answers a request from another node's engine. An answer may also say that this node

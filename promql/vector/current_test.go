@@ -1,9 +1,11 @@
 package vector
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -21,17 +23,28 @@ import (
 const hour = int64(time.Hour / time.Millisecond)
 
 // slowSeries returns two weeks of readings: every few seconds or once a day, at times twice, with
-// days off, and some with stale markers.
+// days off, and some with stale markers. Some slow down for a few readings.
 func slowSeries(r *rand.Rand) *chunk.Columns {
 	s := &chunk.Columns{}
 	step := []int64{hour / 60, hour / 12, hour / 6, hour / 3, hour, hour, 6 * hour, 24 * hour}[r.IntN(8)]
 	twice, stale := r.IntN(4) == 0, r.IntN(6) == 0
+	slows := r.IntN(5) == 0
+	if slows {
+		step = hour / 120
+	}
 	for t := dataStart + r.Int64N(step); t < dataStart+14*24*hour; t += step + r.Int64N(step/20) {
 		s.T, s.V = append(s.T, t), append(s.V, float64(len(s.T)))
 		if twice {
 			s.T, s.V = append(s.T, t+1000), append(s.V, -float64(len(s.T)))
 		}
-		if r.IntN(100) == 0 {
+		if slows && r.IntN(400) == 0 {
+			for range r.IntN(7) {
+				t += hour/30 + r.Int64N(hour/4)
+				s.T, s.V = append(s.T, t), append(s.V, float64(len(s.T)))
+			}
+			t += r.Int64N(hour) + r.Int64N(20)/19*30*hour
+		}
+		if !slows && r.IntN(100) == 0 {
 			if stale {
 				s.T, s.V = append(s.T, t+2000), append(s.V, math.Float64frombits(value.StaleNaN))
 			}
@@ -143,4 +156,35 @@ func compareCurrent(q question, m prom.Matrix, all []*chunk.Columns) error {
 		}
 	}
 	return nil
+}
+
+// A sensor reports often, slows down and falls silent. Its last reading stays current, wherever a
+// flush cuts its samples.
+func TestSensorSlowsDown(t *testing.T) {
+	c := &chunk.Columns{}
+	at := dataStart
+	for _, pause := range slices.Concat(slices.Repeat([]int64{1000}, 100), []int64{hour / 6, hour / 6, hour / 6, 1000, 1000, 1000}) {
+		at += pause
+		c.T, c.V = append(c.T, at), append(c.V, float64(len(c.T)))
+	}
+	for cut := 98; cut < len(c.T); cut++ {
+		s := openStore(t)
+		for i := range c.T {
+			app := storagetest.New(s).Appender(t.Context())
+			_, err := app.Append(0, labels.FromStrings("__name__", "rain", "device_id", "d0"), c.T[i], c.V[i])
+			if err = errors.Join(err, app.Commit()); err == nil && (i == cut || i == len(c.T)-1) {
+				err = s.Flush(t.Context())
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, start := range []int64{dataStart, at, at + hour/4} {
+			q := question{text: "rain", start: time.UnixMilli(start), end: time.UnixMilli(at + hour), step: time.Minute}
+			got := q.askIn(pace.Follow(t.Context()), t, New(newProm(1e6), s, Options{}), s)
+			if err := errors.Join(got.Err, compareCurrent(q, matrix(got.Value), []*chunk.Columns{c})); err != nil {
+				t.Errorf("flush after sample %d, from %d: %v", cut, start, err)
+			}
+		}
+	}
 }

@@ -29,8 +29,4 @@
 // The samples of a series become units. A unit is a single sample, or a whole chunk that no window
 // cuts, with its statistics. A window is then a range of units. It costs a difference of prefix
 // sums, a step of a queue, or a look at its two ends.
-//
-// A chunk that windows cut again and again is hot. It stays decoded in memory, with prefix sums. A
-// single window then takes its part of the chunk as one unit, and the chunk is not read again
-// (hot.go).
 package vector

@@ -12,7 +12,6 @@ import (
 type evaluator struct {
 	source  Source
 	log     *slog.Logger
-	hot     *hotChunks
 	samples bool // ignore statistics and read samples, for tests
 }
 
@@ -55,7 +54,7 @@ func (e *evaluator) scan(ctx context.Context, p *plan, b *pointBudget) (*run, er
 	if err != nil {
 		return nil, err
 	}
-	return &run{p: p, log: e.log, hot: e.hot, samples: e.samples, sel: sel, budget: b, memory: budget.From(ctx), has: make([]bool, sel.Len()), names: p.newNames()}, nil
+	return &run{p: p, log: e.log, samples: e.samples, sel: sel, budget: b, memory: budget.From(ctx), has: make([]bool, sel.Len()), names: p.newNames()}, nil
 }
 
 // some evaluates an aggregation over a part of its series. cells limits the size of the result; 0

@@ -26,7 +26,6 @@ func (r *run) parallel(ctx context.Context, n, portion int, do func(w *worker, f
 	var next atomic.Int64
 	share := func(do func(w *worker, from, to int) error) {
 		w := newWorker(r.p, r.sel, r.budget, r.has)
-		w.hot = r.hot
 		if w.log = r.log; r.samples {
 			w.need = nil
 		}

@@ -27,7 +27,6 @@ type run struct {
 	p       *plan
 	sel     selection.Selection
 	log     *slog.Logger
-	hot     *hotChunks
 	budget  *pointBudget
 	memory  *budget.Lease
 	cells   int64 // limit for cells of the sum; 0: the limit of the budget

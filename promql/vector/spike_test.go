@@ -61,7 +61,7 @@ func TestSpikesStayInTheirWindows(t *testing.T) {
 				if err := differ(q, q.ask(t, e, s), q.ask(t, below, s)); err != nil {
 					t.Errorf("seed %d, %s: %v", seed, q.text, err)
 				}
-				for range 60 { // of a single window, until chunks are hot
+				for range 60 { // of a single window
 					q.start = time.UnixMilli(dataStart + r.Int64N(1200*15_000))
 					q.end, q.step = q.start, 0
 					if err := differ(q, q.ask(t, e, s), q.ask(t, below, s)); err != nil {

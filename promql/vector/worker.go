@@ -21,7 +21,6 @@ type worker struct {
 	log    *slog.Logger
 	cut    func(mint, maxt int64) bool // reports whether a window cuts a chunk
 	need   chunk.Need                  // selects the chunks to read; nil: all
-	hot    *hotChunks
 
 	u       units
 	chunks  []chunk.Chunk
@@ -56,13 +55,7 @@ func newWorker(p *plan, sel selection.Selection, b *pointBudget, has []bool) *wo
 	if p.fn.lasts() {
 		w.cut = p.grid.cutAbove // the last sample does not depend on where the chunk starts
 	}
-	w.need = func(serial uint64, mint, maxt int64) bool {
-		if !w.cut(mint, maxt) {
-			return false
-		}
-		_, hot := w.hot.Get(serial)
-		return !hot
-	}
+	w.need = w.cut
 	return w
 }
 
@@ -100,7 +93,7 @@ func (w *worker) evaluate(i int, need chunk.Need) (err error) {
 		case c.Encoding == chunk.Downsampled:
 			err = w.u.addBucket(w.p, &c.Stats)
 		case need == nil || w.cut(c.MinTime, c.MaxTime):
-			err = w.addCut(c, need == nil)
+			err = w.u.addSamples(w.p.fn, c)
 		case w.p.fn.rises() && c.Min < 0:
 			err = errCoarse // the increase does not limit the size of its resets
 		default:
@@ -135,29 +128,6 @@ func (w *worker) evaluate(i int, need chunk.Need) (err error) {
 		w.presents(w.out)
 	}
 	return nil
-}
-
-// addCut adds a chunk that a window cuts. It decodes the chunk, or takes it from the cache. For a
-// single window, a cached chunk becomes one unit, unless samples is set.
-func (w *worker) addCut(c *chunk.Chunk, samples bool) error {
-	x, hot := w.hot.Get(c.Serial)
-	g := &w.p.grid
-	switch {
-	case !hot && c.Serial != 0 && c.Data == nil:
-		return errCoarse // it was removed from the cache a moment ago
-	case !hot:
-		from := len(w.u.t)
-		err := w.u.addSamples(w.p.fn, c)
-		if err == nil {
-			w.warm(c, w.u.t[from:], w.u.v[from:])
-		}
-		return err
-	case samples || g.n > 1 || g.behind > 0:
-		x.appendTo(&w.u)
-		return nil
-	}
-	s := x.part(w.p.fn, g.start-g.back, g.start)
-	return w.u.addChunk(w.p.fn, &s)
 }
 
 // read reads the chunks of a series, with the data of those that need selects; nil means all.

@@ -139,7 +139,7 @@ func scanAll(ctx context.Context, s scannerOf, q testQuery) (content, error) {
 
 // checkStats compares the statistics that come in the place of data with the data.
 func checkStats(sel selection.Selection, i int, cs []chunk.Chunk, q testQuery) error {
-	need := func(_ uint64, lo, hi int64) bool { return lo < q.mint || hi > q.maxt }
+	need := func(lo, hi int64) bool { return lo < q.mint || hi > q.maxt }
 	var buf []byte
 	some, err := sel.Chunks(nil, &buf, i, need)
 	if err != nil {
@@ -160,7 +160,7 @@ func checkStats(sel selection.Selection, i int, cs []chunk.Chunk, q testQuery) e
 		switch {
 		case c.Encoding.IsHistogram():
 			continue
-		case need(c.Serial, c.MinTime, c.MaxTime):
+		case need(c.MinTime, c.MaxTime):
 			if s, err = c.Measure(); err != nil {
 				return err
 			}

@@ -56,7 +56,7 @@ func FuzzMerge(f *testing.F) {
 		var b labels.ScratchBuilder
 		for i := range m.Len() {
 			m.Labels(i, &b)
-			for _, need := range []chunk.Need{nil, func(_ uint64, lo, _ int64) bool { return lo < 2 }} {
+			for _, need := range []chunk.Need{nil, func(lo, _ int64) bool { return lo < 2 }} {
 				var buf []byte
 				if cs, err := m.Chunks(nil, &buf, i, need); err == nil {
 					decodeAll(cs)

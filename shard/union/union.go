@@ -202,8 +202,8 @@ func (m *Selection) Chunks(dst []chunk.Chunk, buf *[]byte, i int, need chunk.Nee
 		// Chunks that may overlap those of other nodes need data.
 		ours := need
 		if need != nil {
-			ours = func(serial uint64, mint, maxt int64) bool {
-				return need(serial, mint, maxt) || mint <= hi && maxt >= lo
+			ours = func(mint, maxt int64) bool {
+				return need(mint, maxt) || mint <= hi && maxt >= lo
 			}
 		}
 		var err error
@@ -261,7 +261,7 @@ func dropData(chunks []chunk.Chunk, need chunk.Need) error {
 	}
 	for i := range chunks {
 		c := &chunks[i]
-		if c.Encoding.IsHistogram() || c.Data == nil || need(c.Serial, c.MinTime, c.MaxTime) {
+		if c.Encoding.IsHistogram() || c.Data == nil || need(c.MinTime, c.MaxTime) {
 			continue
 		}
 		if math.IsNaN(c.First) { // chunks with data may lack statistics

@@ -76,8 +76,8 @@ func (v *View) samples(dst []chunk.Chunk, buf *[]byte, h *Series, mint, maxt int
 				}
 				continue
 			}
-			c := chunk.Chunk{Stats: r.Stats, Encoding: r.Encoding, Serial: p.Block.Serial(r)}
-			if need == nil || need(c.Serial, r.MinTime, r.MaxTime) || r.MinTime <= v.samplesFrom(h) {
+			c := chunk.Chunk{Stats: r.Stats, Encoding: r.Encoding}
+			if need == nil || need(r.MinTime, r.MaxTime) || r.MinTime <= v.samplesFrom(h) {
 				if c, err = p.Block.Chunk(r); err != nil {
 					return nil, err
 				}

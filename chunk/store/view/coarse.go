@@ -148,7 +148,7 @@ func (v *View) needRaw(h *Series, need chunk.Need) chunk.Need {
 	if v.bounds == nil || need == nil {
 		return need
 	}
-	return func(serial uint64, lo, hi int64) bool { return lo <= v.after[h.Class] || need(serial, lo, hi) }
+	return func(lo, hi int64) bool { return lo <= v.after[h.Class] || need(lo, hi) }
 }
 
 // samplesAfter removes the samples for which buckets answer.

@@ -84,7 +84,7 @@ func (v *View) scanTable(dst []chunk.Chunk, buf *[]byte, t *Table, h *Series, re
 	}
 	wanted := need
 	if need != nil {
-		wanted = func(serial uint64, lo, hi int64) bool { return lo < cut || need(serial, lo, hi) }
+		wanted = func(lo, hi int64) bool { return lo < cut || need(lo, hi) }
 	}
 	from := len(dst)
 	dst, err := t.Scan(dst, buf, ref, mint, maxt, wanted)

@@ -95,12 +95,12 @@ func (s *scan) OnGap(change func(dst []chunk.Chunk, from int) ([]chunk.Chunk, er
 // gapped appends the chunks of a series with a gap, and its history. They have data.
 func (s *scan) gapped(dst []chunk.Chunk, buf *[]byte, i int) ([]chunk.Chunk, error) {
 	from := len(dst)
-	h, err := s.v.withHistory(&s.hits[i], s.mint)
+	h, since, err := s.v.withHistory(&s.hits[i], s.mint)
 	if err != nil {
 		s.v.Recovered(err)
 		return nil, err
 	}
-	if dst, err = s.v.Disjoint(dst, buf, h, pace.From(s.mint), s.maxt, nil); err != nil || s.onGap == nil {
+	if dst, err = s.v.Disjoint(dst, buf, h, since, s.maxt, nil); err != nil || s.onGap == nil {
 		return dst, err
 	}
 	return s.onGap(dst, from)
@@ -135,7 +135,7 @@ func (v *View) settled(dst []chunk.Chunk, buf *[]byte, h *Series, mint, maxt int
 		return nil, err
 	}
 	for i := range dst[from:] {
-		if c := &dst[from+i]; !c.Encoding.IsHistogram() && need != nil && !need(c.Serial, c.MinTime, c.MaxTime) {
+		if c := &dst[from+i]; !c.Encoding.IsHistogram() && need != nil && !need(c.MinTime, c.MaxTime) {
 			// A chunk that was not merged may lack statistics.
 			if c.Stats, err = c.Measure(); err != nil {
 				return nil, err

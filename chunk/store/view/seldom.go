@@ -67,10 +67,11 @@ func (v *View) addSeldom(ctx context.Context, hits []Series, mint, maxt int64, m
 	return hits, nil
 }
 
-// seldomIn returns the selected series of a block that report seldom.
+// seldomIn returns the selected series of a block that may report seldom. A delete changes the
+// pauses of a series, so such a series counts too.
 func (v *View) seldomIn(ctx context.Context, b *block.Block, ms []*labels.Matcher) ([]uint32, error) {
 	seldom, err := b.Seldom()
-	if err != nil || len(seldom) == 0 {
+	if err != nil || len(seldom) == 0 && v.Masks[b] == nil {
 		return nil, err
 	}
 	ords, err := b.Postings(ms...)
@@ -79,7 +80,7 @@ func (v *View) seldomIn(ctx context.Context, b *block.Block, ms []*labels.Matche
 	}
 	ords = slices.DeleteFunc(ords, func(ord uint32) bool {
 		_, ok := slices.BinarySearch(seldom, ord)
-		return !ok
+		return !ok && len(v.deleted(Part{b, ord})) == 0
 	})
 	if only := Limit(ctx); only != nil {
 		return b.Within(ords, only)
@@ -88,15 +89,16 @@ func (v *View) seldomIn(ctx context.Context, b *block.Block, ms []*labels.Matche
 }
 
 // withHistory returns a series with the parts that decide for how long its readings are current: as
-// many samples before mint (ms) as package pace looks at. It reads no samples.
-func (v *View) withHistory(h *Series, mint int64) (*Series, error) {
+// many samples before mint (ms) as package pace looks at. They begin at since (ms) or later. It
+// reads no samples.
+func (v *View) withHistory(h *Series, mint int64) (_ *Series, since int64, _ error) {
 	from := pace.From(mint)
 	own := *h
 	own.Parts = slices.Clone(h.Parts)
 	var buf []byte
 	cs, err := v.samples(nil, &buf, &own, from, mint-1, chunk.NeedNone, nil)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	var b labels.ScratchBuilder
 	ls := v.Labels(h, &b)
@@ -119,18 +121,30 @@ func (v *View) withHistory(h *Series, mint int64) (*Series, error) {
 		}
 		ord, ok, err := older.Find(ls)
 		if err != nil {
-			return nil, err
+			return nil, 0, err
 		}
 		if !ok {
 			continue
 		}
 		one := Series{ID: h.ID, Class: h.Class, Parts: []Part{{older, ord}}}
 		if cs, err = v.samples(cs, &buf, &one, from, mint-1, chunk.NeedNone, nil); err != nil {
-			return nil, err
+			return nil, 0, err
 		}
 		own.Parts = append(own.Parts, one.Parts[0])
 	}
-	return &own, nil
+	return &own, historyStart(cs, mint), nil
+}
+
+// historyStart returns a time (ms) from which enough samples follow before mint. Chunks may overlap
+// and repeat samples, so one chunk must have enough on its own.
+func historyStart(cs []chunk.Chunk, mint int64) int64 {
+	since := pace.From(mint)
+	for i := range cs {
+		if cs[i].MaxTime < mint && cs[i].Samples > pace.Pauses {
+			since = max(since, cs[i].MinTime)
+		}
+	}
+	return since
 }
 
 // before reports whether a block ends in [from, mint).
