@@ -36,14 +36,17 @@ func newCompare() *cobra.Command {
 answers agree with each other and with what was written, and print figures, ratios and goals as a table.
 
 Scenarios for --only:
-  ingest   100,000 series: CPU a sample, memory, disk after merging
-  queries  PromQL, lists and POST /query on those
-  million  a million new series: CPU a sample, memory
-  week     100 sensors at 1 Hz for a week: averages over all of it
-  real     series from --series-dir: bytes a sample, values changed
-  churn    a tenth of the series replaced every ten minutes of a simulated day: memory
-  start    time until ready after a stop and a kill -9, and what that loses
-  mqtt     QoS 1 messages, MiniTrue only
+  ingest      100,000 series: CPU a sample, memory, disk after merging
+  queries     PromQL, lists and POST /query on those
+  million     a million new series: CPU a sample, memory
+  week        100 sensors at 1 Hz for a week: averages over all of it
+  real        series from --series-dir: bytes a sample, values changed
+  churn       a tenth of the series replaced every ten minutes of a simulated day: memory
+  start       time until ready after a stop and a kill -9, and what that loses
+  mqtt        QoS 1 messages, MiniTrue only
+  language    every function and operator, over windows and series that were never asked before
+  dashboards  10 users refresh 20 panels every 5 s while samples come in
+  many        1 to 10 million series: CPU, memory, queries, restart and merge
 
 Exits with 1 when answers disagree, written samples are lost or changed, or a server fails. A goal that is missed is
 reported as it is.`,
@@ -60,7 +63,7 @@ reported as it is.`,
 	}
 	f.StringSliceVar(&k.servers, "servers", names, "who takes part")
 	f.StringSliceVar(&k.o.Only, "only", nil, "scenarios: "+strings.Join(compare.Scenarios(), ", ")+"; empty means all")
-	f.BoolVar(&k.quick, "quick", false, "small sizes, which take about three minutes; a size that is given counts all the same")
+	f.BoolVar(&k.quick, "quick", false, "small sizes, which take a few minutes; a size that is given counts all the same")
 	f.StringVar(&k.o.Dir, "dir", "", "where servers keep their data while they run; empty means the folder for temporary files")
 	f.BoolVar(&k.o.Keep, "keep", false, "leave data and logs of the servers there")
 	f.StringVar(&k.o.Profiles, "profiles", "", "folder for CPU profiles of every server under every load and question, for go tool pprof; empty means none, and taking them disturbs the figures a little")
@@ -83,6 +86,9 @@ func (k *compareCommand) sizes(c *cobra.Command) {
 	f.IntVar(&z.Churn, "churn-series", d.Churn, "active series of churn")
 	f.DurationVar(&z.ChurnTime, "churn-time", d.ChurnTime, "simulated time of churn")
 	f.IntVar(&z.Messages, "messages", d.Messages, "messages of mqtt")
+	f.IntSliceVar(&z.Language, "language-series", d.Language, "series of each metric in language; a run for each number")
+	f.DurationVar(&z.Watch, "watch", d.Watch, "how long users watch in dashboards; a panel reads up to a fiftieth of --series")
+	f.IntSliceVar(&z.Many, "many-series", d.Many, "series of many, with --new-samples each; a run for each number")
 	f.DurationVar(&z.Patience, "patience", d.Patience, "how long one question is asked again and again; up to four times that for 20 askings")
 }
 
@@ -91,16 +97,19 @@ func (k *compareCommand) shrink(c *cobra.Command) {
 	given := k.o.Sizes
 	k.o.Sizes = compare.Quick
 	for flag, set := range map[string]func(){
-		"series":       func() { k.o.Sizes.Series = given.Series },
-		"samples":      func() { k.o.Sizes.Samples = given.Samples },
-		"new-series":   func() { k.o.Sizes.Million = given.Million },
-		"new-samples":  func() { k.o.Sizes.MillionFirst = given.MillionFirst },
-		"more-samples": func() { k.o.Sizes.MillionMore = given.MillionMore },
-		"week":         func() { k.o.Sizes.Week = given.Week },
-		"churn-series": func() { k.o.Sizes.Churn = given.Churn },
-		"churn-time":   func() { k.o.Sizes.ChurnTime = given.ChurnTime },
-		"messages":     func() { k.o.Sizes.Messages = given.Messages },
-		"patience":     func() { k.o.Sizes.Patience = given.Patience },
+		"series":          func() { k.o.Sizes.Series = given.Series },
+		"samples":         func() { k.o.Sizes.Samples = given.Samples },
+		"new-series":      func() { k.o.Sizes.Million = given.Million },
+		"new-samples":     func() { k.o.Sizes.MillionFirst = given.MillionFirst },
+		"more-samples":    func() { k.o.Sizes.MillionMore = given.MillionMore },
+		"week":            func() { k.o.Sizes.Week = given.Week },
+		"churn-series":    func() { k.o.Sizes.Churn = given.Churn },
+		"churn-time":      func() { k.o.Sizes.ChurnTime = given.ChurnTime },
+		"messages":        func() { k.o.Sizes.Messages = given.Messages },
+		"language-series": func() { k.o.Sizes.Language = given.Language },
+		"watch":           func() { k.o.Sizes.Watch = given.Watch },
+		"many-series":     func() { k.o.Sizes.Many = given.Many },
+		"patience":        func() { k.o.Sizes.Patience = given.Patience },
 	} {
 		if c.Flags().Changed(flag) {
 			set()

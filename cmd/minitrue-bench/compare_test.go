@@ -56,11 +56,12 @@ func TestCompare(t *testing.T) {
 	dir, file := t.TempDir(), filepath.Join(folder, "report.json")
 	out, err := run(t, append(args, "--dir", dir, "--json", file, "--series-dir", folder, "--series", "2000",
 		"--samples", "30", "--new-series", "2000", "--new-samples", "3", "--more-samples", "2", "--week", "3m", "--churn-series", "100",
-		"--churn-time", "2h", "--messages", "1000", "--patience", "1ms")...)
+		"--churn-time", "2h", "--messages", "1000", "--patience", "1ms", "--language-series", "12", "--watch", "200ms", "--many-series", "2000")...)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	wants(t, out, "| figure | MiniTrue", "server CPU a million samples, 2,000 series × 30", "acknowledged samples that are lost", "values that came back changed", "QoS 1 messages")
+	wants(t, out, "| figure | MiniTrue", "server CPU a million samples, 2,000 series × 30", "acknowledged samples that are lost", "values that came back changed", "QoS 1 messages",
+		"12 series in memory", "a panel of 20", "count of all, merged")
 	b, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -75,6 +76,9 @@ func TestCompare(t *testing.T) {
 	for _, f := range r.Figures {
 		if _, ok := f.Values[server.MiniTrue]; !ok {
 			t.Errorf("MiniTrue has no %q", f.Name)
+		}
+		if strings.HasPrefix(f.ID, "language.") {
+			continue // the peers lack some functions
 		}
 		if onlyOurs := strings.Contains(f.ID, "query") || strings.Contains(f.ID, "mqtt"); !onlyOurs && len(f.Values) != servers {
 			t.Errorf("%q has values of %v", f.Name, f.Values)

@@ -3,6 +3,7 @@ package bench
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"time"
 )
@@ -27,12 +28,33 @@ func (c *Client) Ask(ctx context.Context, q Question) (body []byte, took time.Du
 	return body, took, err
 }
 
+// Time is Ask without the cost of keeping a large answer.
+func (c *Client) Time(ctx context.Context, q Question) (time.Duration, error) {
+	begin := time.Now()
+	resp, err := q.send(ctx, c.http, c.base)
+	if err != nil {
+		return 0, err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		body, _ := io.ReadAll(resp.Body) // the status is the error
+		return 0, fmt.Errorf("ask %s: status %d: %.300s", q.Name, resp.StatusCode, body)
+	}
+	_, err = io.Copy(io.Discard, resp.Body)
+	return time.Since(begin), err
+}
+
 // Close closes the connection.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
 // Instant is an instant query at a time in milliseconds.
 func Instant(name, promql string, at int64) Question {
 	return Question{Name: name, Path: "/api/v1/query", Params: instant(promql, at)}
+}
+
+// Range is a range query between two times in milliseconds.
+func Range(name, promql string, from, to int64, step time.Duration) Question {
+	return Question{Name: name, Path: "/api/v1/query_range", Params: ranged(promql, from, to, step)}
 }
 
 // Summarize sums up how long requests took. It sorts them.

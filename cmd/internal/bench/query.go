@@ -103,33 +103,37 @@ func ask(ctx context.Context, client *http.Client, o QueryOptions, q Question) (
 }
 
 func (q Question) ask(ctx context.Context, client *http.Client, base string) (body []byte, status int, err error) {
-	u, err := endpoint.URL(base, q.Path)
-	if err != nil {
-		return nil, 0, err
-	}
-	method, payload := http.MethodGet, []byte(nil)
-	if q.Body != nil {
-		method = http.MethodPost
-		if payload, err = json.Marshal(q.Body); err != nil {
-			return nil, 0, err
-		}
-	} else {
-		u += "?" + q.Params.Encode()
-	}
-	req, err := http.NewRequestWithContext(ctx, method, u, bytes.NewReader(payload))
-	if err != nil {
-		return nil, 0, err
-	}
-	if q.Body != nil {
-		req.Header.Set("Content-Type", "application/json")
-	}
-	resp, err := client.Do(req)
+	resp, err := q.send(ctx, client, base)
 	if err != nil {
 		return nil, 0, err
 	}
 	defer resp.Body.Close()
 	body, err = io.ReadAll(resp.Body)
 	return body, resp.StatusCode, err
+}
+
+func (q Question) send(ctx context.Context, client *http.Client, base string) (*http.Response, error) {
+	u, err := endpoint.URL(base, q.Path)
+	if err != nil {
+		return nil, err
+	}
+	method, payload := http.MethodGet, []byte(nil)
+	if q.Body != nil {
+		method = http.MethodPost
+		if payload, err = json.Marshal(q.Body); err != nil {
+			return nil, err
+		}
+	} else {
+		u += "?" + q.Params.Encode()
+	}
+	req, err := http.NewRequestWithContext(ctx, method, u, bytes.NewReader(payload))
+	if err != nil {
+		return nil, err
+	}
+	if q.Body != nil {
+		req.Header.Set("Content-Type", "application/json")
+	}
+	return client.Do(req)
 }
 
 // results counts what is in an answer of the Prometheus API or of POST /query.

@@ -23,14 +23,19 @@ type Sizes struct {
 	ChurnTime    time.Duration `json:"churn_time"`    // that is simulated
 	Messages     int           `json:"messages"`      // over MQTT
 	Patience     time.Duration `json:"patience"`      // for the repetitions of one question
+	Language     []int         `json:"language"`      // series of each metric, a load for each number
+	Watch        time.Duration `json:"watch"`         // how long users watch dashboards
+	Many         []int         `json:"many"`          // series, a load for each number
 }
 
 // Full are the sizes that the goals are for; Quick ones take a few minutes.
 var (
 	Full = Sizes{Series: 100_000, Samples: 360, Million: 1_000_000, MillionFirst: 10, Week: 7 * 24 * time.Hour,
-		Churn: 20_000, ChurnTime: 24 * time.Hour, Messages: 1_000_000, Patience: 3 * time.Second}
+		Churn: 20_000, ChurnTime: 24 * time.Hour, Messages: 1_000_000, Patience: 3 * time.Second,
+		Language: []int{400, 10_000}, Watch: 30 * time.Second, Many: []int{1e6, 2e6, 5e6, 10e6}}
 	Quick = Sizes{Series: 20_000, Samples: 360, Million: 200_000, MillionFirst: 10, Week: 12 * time.Hour,
-		Churn: 5_000, ChurnTime: 6 * time.Hour, Messages: 100_000, Patience: time.Second}
+		Churn: 5_000, ChurnTime: 6 * time.Hour, Messages: 100_000, Patience: time.Second,
+		Language: []int{100}, Watch: 5 * time.Second, Many: []int{100_000}}
 )
 
 // Options say who takes part in what.
@@ -48,7 +53,7 @@ type Options struct {
 
 // Scenarios are what Only selects from.
 func Scenarios() []string {
-	return []string{"ingest", "queries", "million", "week", "real", "churn", "start", "mqtt"}
+	return []string{"ingest", "queries", "million", "week", "real", "churn", "start", "mqtt", "language", "dashboards", "many"}
 }
 
 func (o *Options) check() error {
@@ -70,6 +75,8 @@ func (o *Options) check() error {
 		return fmt.Errorf("%v of sensors at 1 Hz: want whole seconds, at least 2 m", s.Week)
 	case s.Churn < churnBatches || s.ChurnTime < time.Hour:
 		return fmt.Errorf("churn of %d series for %v: want at least %d for an hour", s.Churn, s.ChurnTime, churnBatches)
+	case s.Watch <= 0 || slices.ContainsFunc(slices.Concat(s.Language, s.Many), func(n int) bool { return n < 1 }):
+		return fmt.Errorf("%v series of language, %v of many, dashboards for %v: want more than 0 of each", s.Language, s.Many, s.Watch)
 	case s.Messages < 1:
 		return fmt.Errorf("%d messages: want at least 1", s.Messages)
 	}

@@ -73,10 +73,8 @@ func readRaw(ctx context.Context, c *bench.Client, selector string, from, to int
 
 // readBack reads some series whole, or the first hours of long ones, and holds them against the workload.
 func (b *benchmark) readBack(ctx context.Context, s workload.Shape, numbers []int) error {
-	if b.server.Show != nil {
-		if err := b.server.Show(ctx, b.url); err != nil {
-			return err
-		}
+	if err := b.show(ctx); err != nil {
+		return err
 	}
 	client := bench.NewClient(b.url)
 	defer client.Close()

@@ -29,6 +29,13 @@ func (o *Options) loads() []load {
 		{name: "churn", figures: []string{"churn"}, run: churn},
 		{name: "mqtt", figures: []string{"mqtt"}, run: messages, only: server.MiniTrue},
 	}
+	for _, n := range o.Sizes.Language {
+		all = append(all, load{name: fmt.Sprint("language-", n), figures: []string{"language"}, run: language(n)})
+	}
+	all = append(all, load{name: "dashboards", figures: []string{"dashboards"}, run: dashboards})
+	for _, n := range o.Sizes.Many {
+		all = append(all, load{name: fmt.Sprint("many-", n), figures: []string{"many"}, run: many(n)})
+	}
 	var wanted []load
 	for _, l := range all {
 		if o.wants(l.figures...) && (l.name != "real" || o.SeriesDir != "") {
@@ -69,6 +76,7 @@ func Run(ctx context.Context, o Options) (*report.Report, error) {
 		}
 		asked.compare(r, l.name)
 	}
+	summarizeLanguage(r)
 	return r, nil
 }
 

@@ -57,7 +57,7 @@ func pretender(t *testing.T, mode string) server.Product {
 
 func tiny(t *testing.T, r ...server.Product) Options {
 	return Options{Servers: r, Dir: filepath.Join(t.TempDir(), "work"), Sizes: Sizes{Series: 2000, Samples: 3, Million: 2000, MillionFirst: 2,
-		Week: 2 * time.Minute, Churn: 50, ChurnTime: time.Hour, Messages: 10, Patience: time.Millisecond}}
+		Week: 2 * time.Minute, Churn: 50, ChurnTime: time.Hour, Messages: 10, Patience: time.Millisecond, Watch: time.Millisecond}}
 }
 
 // empty fails the test unless nothing is left of the servers.

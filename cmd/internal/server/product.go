@@ -58,7 +58,8 @@ const MaxSamples = "1000000000"
 // minitrueArgs leave everything at its default but where it is and what a query may load.
 func minitrueArgs(dir string, ports []int) ([]string, error) {
 	return []string{"--listen=127.0.0.1", "--port=" + strconv.Itoa(ports[0]),
-		"--mqtt-listen=127.0.0.1:" + strconv.Itoa(ports[1]), "--data-dir=" + dir, "--query-max-samples=" + MaxSamples}, nil
+		"--mqtt-listen=127.0.0.1:" + strconv.Itoa(ports[1]), "--data-dir=" + dir, "--query-max-samples=" + MaxSamples,
+		"--enable-feature=promql-experimental-functions"}, nil
 }
 
 // victoriaArgs switch off the cache of results, since a cached answer would be measured, and make the current sample
@@ -66,7 +67,7 @@ func minitrueArgs(dir string, ports []int) ([]string, error) {
 func victoriaArgs(dir string, ports []int) ([]string, error) {
 	return []string{"-httpListenAddr=127.0.0.1:" + strconv.Itoa(ports[0]), "-storageDataPath=" + dir, "-retentionPeriod=100y",
 		"-search.disableCache", "-search.latencyOffset=0s", "-search.maxLookback=5m", "-search.maxQueryDuration=10m",
-		"-search.maxUniqueTimeseries=5000000", "-search.maxSeries=1000000", "-search.maxSamplesPerSeries=1000000000",
+		"-search.maxUniqueTimeseries=20000000", "-search.maxSeries=1000000", "-search.maxSamplesPerSeries=1000000000",
 		"-search.maxSamplesPerQuery=" + MaxSamples + "0", "-loggerLevel=WARN"}, nil
 }
 
@@ -82,7 +83,7 @@ func prometheusArgs(dir string, ports []int) ([]string, error) {
 	}
 	return []string{"--config.file=" + config, "--web.listen-address=127.0.0.1:" + strconv.Itoa(ports[0]), "--storage.tsdb.path=" + dir,
 		"--storage.tsdb.retention.time=100y", "--web.enable-remote-write-receiver", "--query.max-samples=" + MaxSamples,
-		"--query.timeout=10m", "--log.level=warn"}, nil
+		"--query.timeout=10m", "--enable-feature=promql-experimental-functions", "--log.level=warn"}, nil
 }
 
 // ErrNoMerge says that a server knows no such request.
