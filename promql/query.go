@@ -146,6 +146,7 @@ func (a *API) run(r *http.Request, limit int, build build) (reply, error) {
 		}
 		if follows {
 			times.replace(&s.Expr)
+			ctx = pace.Mark(ctx, times.marker)
 		}
 	}
 	res := q.Exec(ctx)

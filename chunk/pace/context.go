@@ -1,6 +1,10 @@
 package pace
 
-import "context"
+import (
+	"context"
+
+	"github.com/prometheus/prometheus/model/labels"
+)
 
 type key int
 
@@ -8,6 +12,7 @@ const (
 	follow key = iota
 	older
 	times
+	marker
 )
 
 func with(ctx context.Context, k key) context.Context { return context.WithValue(ctx, k, true) }
@@ -32,3 +37,15 @@ func WithTimes(ctx context.Context) context.Context { return with(ctx, times) }
 
 // WantsTimes reports whether the value of a reading is its time.
 func WantsTimes(ctx context.Context) bool { return has(ctx, times) }
+
+// Mark returns a context in which selectors that end with this matcher are read [WithTimes]. The
+// matcher is compared by its pointer, so no text of a query can name it.
+func Mark(ctx context.Context, m *labels.Matcher) context.Context {
+	return context.WithValue(ctx, marker, m)
+}
+
+// Marker returns the matcher of [Mark], or nil.
+func Marker(ctx context.Context) *labels.Matcher {
+	m, _ := ctx.Value(marker).(*labels.Matcher)
+	return m
+}

@@ -35,6 +35,13 @@ type gapped interface {
 	OnGap(change func(dst []chunk.Chunk, from int) ([]chunk.Chunk, error))
 }
 
+// Timed is the result of [Current] under [pace.WithTimes].
+type Timed interface {
+	// Read is Chunks. It also reports whether the values were changed to the times of the readings.
+	// If not, the reader must take the time of each sample.
+	Read(dst []chunk.Chunk, buf *[]byte, i int, need chunk.Need) (_ []chunk.Chunk, changed bool, err error)
+}
+
 type current struct {
 	Selection
 	mint, maxt int64
@@ -43,12 +50,12 @@ type current struct {
 
 // Chunks implements [Selection].
 func (s *current) Chunks(dst []chunk.Chunk, buf *[]byte, i int, need chunk.Need) ([]chunk.Chunk, error) {
-	dst, _, err := s.read(dst, buf, i, need)
+	dst, _, err := s.Read(dst, buf, i, need)
 	return dst, err
 }
 
-// read is Chunks. It also reports whether hold has changed the chunks.
-func (s *current) read(dst []chunk.Chunk, buf *[]byte, i int, need chunk.Need) (_ []chunk.Chunk, changed bool, err error) {
+// Read implements [Timed].
+func (s *current) Read(dst []chunk.Chunk, buf *[]byte, i int, need chunk.Need) (_ []chunk.Chunk, changed bool, err error) {
 	from := len(dst)
 	if dst, err = s.Selection.Chunks(dst, buf, i, need); err != nil || !s.changes(dst[from:]) {
 		return dst, false, err

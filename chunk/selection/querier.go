@@ -125,7 +125,7 @@ func (s *set) Next() bool {
 		var buf []byte
 		var cs []chunk.Chunk
 		if s.times != nil {
-			cs, s.changed, s.err = s.times.read(nil, &buf, i, nil)
+			cs, s.changed, s.err = s.times.Read(nil, &buf, i, nil)
 		} else {
 			cs, s.err = s.sel.Chunks(nil, &buf, i, nil)
 		}

@@ -18,7 +18,7 @@ var floors = map[string]int{
 	"ingest/line": 2, "ingest/influx": 3, "ingest/live": 3,
 	"remote/request": 2, "remote/otlp": 3, "remote/lines": 3,
 	"chunk": 1, "chunk/throttle": 1, "chunk/slot": 1, "chunk/cache": 1, "chunk/selection": 1, "chunk/dense": 1, "chunk/estimate": 1, "chunk/pace": 1, "shard": 1, "shard/batcher": 1, "shard/merkle": 1, "promql/cost": 1,
-	"promql/jsonapi": 2, "chunk/budget": 1, "chunk/group": 2,
+	"promql/kernel": 1, "promql/operator": 2, "promql/jsonapi": 2, "chunk/budget": 1, "chunk/group": 2,
 	"chunk/disk": 2, "chunk/wal": 2, "chunk/head": 2, "chunk/block": 2, "chunk/compact": 2, "chunk/store": 2, "shard/peer": 2,
 	"shard/wire": 2, "shard/replica": 2, "shard/union": 2, "shard/fanout": 2, "shard/hint": 2,
 	"chunk/block/file": 2, "chunk/block/index": 2, "chunk/block/parquet": 2,

@@ -37,6 +37,10 @@ func (r Random) leaf() string {
 	if r.IntN(4) == 0 {
 		return r.Selector() + r.modifiers()
 	}
+	if r.IntN(5) == 0 {
+		f := r.word("changes(%s) resets(%s) irate(%s) idelta(%s) deriv(%s) predict_linear(%s,60) quantile_over_time(0.9,%s) stddev_over_time(%s) stdvar_over_time(%s)")
+		return fmt.Sprintf(f, r.Selector()+"["+r.window()+"]"+r.modifiers())
+	}
 	f := r.one("rate", "increase", "delta", "sum_over_time", "count_over_time", "avg_over_time", "min_over_time", "max_over_time", "last_over_time", "present_over_time")
 	extended := ""
 	if !strings.HasSuffix(f, "_over_time") {

@@ -60,7 +60,7 @@ func (q question) askIn(ctx context.Context, t testing.TB, e prom.QueryEngine, s
 func newProm(maxSamples int) *prom.Engine {
 	return prom.NewEngine(prom.EngineOpts{
 		MaxSamples: maxSamples, Timeout: time.Minute, LookbackDelta: 5 * time.Minute, EnableAtModifier: true, EnableNegativeOffset: true,
-		NoStepSubqueryIntervalFn: func(int64) int64 { return 60_000 }, Parser: parser.NewParser(parser.Options{}),
+		NoStepSubqueryIntervalFn: func(int64) int64 { return 60_000 }, Parser: parser.NewParser(parser.Options{EnableExperimentalFunctions: true, EnableBinopFillModifiers: true}),
 	})
 }
 

@@ -1,12 +1,13 @@
-// Package vector evaluates common PromQL expressions over columns, one series at a time and on all
-// cores. Prometheus's engine works sample by sample on one core. The package knows these
-// expressions: an instant selector, rate, increase and delta, and sum, count, avg, min, max, last
-// and present _over_time. They may stand alone or under sum, count, avg, min, max and group.
-// Prometheus's engine evaluates everything around them from their points, and all other queries on
-// its own. The package also knows the modifiers anchored and smoothed of rate, increase and delta.
+// Package vector evaluates PromQL over columns, one series at a time and on all cores. Prometheus's
+// engine works sample by sample on one core.
 //
-//	query ─▶ plan ─▶ scan ─▶ groups ─▶ partial per part ─▶ merge ─▶ finish ─▶ answer
-//	          │                  (series → units → windows)              └─▶ splice ─▶ engine
+// The leaves of a query become plans. A plan is a selector, or a function over its windows. It may
+// stand under sum, count, avg, min, max or group. Package operator evaluates the expressions above
+// the leaves. If it cannot, the finished points are spliced into the query, and Prometheus's engine
+// does the rest.
+//
+//	query ─▶ plan ─▶ scan ─▶ series ─▶ units ─▶ windows ─▶ groups ─▶ operators ─▶ answer
+//	          │                                                        └─▶ splice ─▶ engine
 //	          └─▶ engine
 //
 // In a cluster, the nodes that keep the series aggregate them for the node that got the query
@@ -28,5 +29,6 @@
 //
 // The samples of a series become units. A unit is a single sample, or a whole chunk that no window
 // cuts, with its statistics. A window is then a range of units. It costs a difference of prefix
-// sums, a step of a queue, or a look at its two ends.
+// sums, a step of a queue, or a look at its two ends. The functions of package kernel get only
+// samples.
 package vector

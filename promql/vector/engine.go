@@ -15,6 +15,7 @@ import (
 
 	"github.com/minitrue/minitrue/chunk/pace"
 	"github.com/minitrue/minitrue/chunk/selection"
+	"github.com/minitrue/minitrue/promql/cost"
 )
 
 // Source has the samples. It must be the same storage as the Queryable of the queries.
@@ -116,67 +117,44 @@ func (q *query) Exec(ctx context.Context) *prom.Result {
 	}
 	ctx, q.cancel = context.WithTimeout(ctx, q.e.o.Timeout)
 	defer q.cancel()
-	s := q.splice
-	st.ranks, st.current = q.e.o.Scatter != nil, pace.Follows(ctx)
-	s.find(st, stmt)
-	if len(s.places) == 0 {
-		return q.leave(ctx)
-	}
-	res := q.fill(ctx, st, stmt)
+	st.ranks, st.current, st.times = q.e.o.Scatter != nil, pace.Follows(ctx), pace.Marker(ctx)
+	a, err := q.evaluate(ctx, st, stmt.Expr)
 	switch {
-	case res != nil:
-		return res
-	case len(s.answers) == 0:
-		return q.leave(ctx)
-	}
-	q.e.queries.WithLabelValues("both").Inc()
-	return q.Query.Exec(ctx)
-}
-
-func (q *query) leave(ctx context.Context) *prom.Result {
-	q.e.queries.WithLabelValues("engine").Inc()
-	return q.Query.Exec(ctx)
-}
-
-// fill evaluates the subtrees while it holds a slot. A nil result means that the engine must do the
-// rest.
-func (q *query) fill(ctx context.Context, st steps, stmt *parser.EvalStmt) *prom.Result {
-	done, err := q.e.AcquireQuerySlot(ctx, q.String())
-	if err != nil {
-		return &prom.Result{Err: err}
-	}
-	defer done()
-	b := &pointBudget{max: int64(q.e.o.MaxSamples)}
-	for _, pl := range q.splice.places {
-		if res := q.place(ctx, pl, st, stmt, b); res != nil {
-			return res
-		}
-	}
-	return nil
-}
-
-// place evaluates one subtree. Its result means the same as that of fill.
-func (q *query) place(ctx context.Context, pl place, st steps, stmt *parser.EvalStmt, b *pointBudget) *prom.Result {
-	held := b.points.Load()
-	a, err := q.e.evaluate(ctx, pl.plan, b)
-	b.points.Store(held + a.points()) // memory for partial results is free again
-	switch {
-	case errors.Is(err, errTogether):
-		for _, in := range pl.in {
-			if res := q.place(ctx, in, st, stmt, b); res != nil {
-				return res
-			}
-		}
 	case errors.Is(err, errUnfit):
 	case err != nil:
 		return &prom.Result{Err: asEngine(ctx, err)}
-	case pl.plan.expr == stmt.Expr:
+	case stmt.Expr.Type() == parser.ValueTypeVector:
 		q.e.queries.WithLabelValues("vector").Inc()
 		return a.result(st, stmt)
 	default:
-		q.splice.put(pl, a)
+		q.splice.put(&stmt.Expr, a, st)
 	}
-	return nil
+	return q.leave(ctx)
+}
+
+// leave lets Prometheus's engine evaluate the rest.
+func (q *query) leave(ctx context.Context) *prom.Result {
+	by := "engine"
+	if len(q.splice.answers) > 0 {
+		by = "both"
+	}
+	q.e.queries.WithLabelValues(by).Inc()
+	return q.Query.Exec(ctx)
+}
+
+// evaluate is [tree.evaluate] for the whole query. It holds a slot meanwhile.
+func (q *query) evaluate(ctx context.Context, st steps, e parser.Expr) (_ *answer, err error) {
+	t := &tree{e: q.e, splice: q.splice, points: &pointBudget{max: int64(q.e.o.MaxSamples)}}
+	if t.labels, err = cost.LabelsOf(e); err != nil || !reads(e) {
+		return nil, errUnfit
+	}
+	done, err := q.e.AcquireQuerySlot(ctx, q.String())
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	defer rescue(q.e.log, e, &err)
+	return t.evaluate(ctx, st, e, false)
 }
 
 // asEngine returns an error in the form that Prometheus's engine uses.
@@ -193,7 +171,9 @@ func asEngine(ctx context.Context, err error) error {
 // result returns the answer to a whole statement.
 func (a *answer) result(st steps, stmt *parser.EvalStmt) *prom.Result {
 	if stmt.Interval != 0 || !stmt.Start.Equal(stmt.End) {
-		sort.Sort(a.matrix)
+		if sort.Sort(a.matrix); a.matrix == nil {
+			a.matrix = prom.Matrix{}
+		}
 		return &prom.Result{Value: a.matrix, Warnings: a.notes}
 	}
 	v := make(prom.Vector, len(a.matrix))

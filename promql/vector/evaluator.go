@@ -5,6 +5,7 @@ import (
 	"log/slog"
 
 	"github.com/minitrue/minitrue/chunk/budget"
+	"github.com/minitrue/minitrue/chunk/pace"
 	"github.com/minitrue/minitrue/chunk/selection"
 )
 
@@ -46,6 +47,9 @@ func (e *evaluator) scan(ctx context.Context, p *plan, b *pointBudget) (*run, er
 	mint, maxt := p.grid.span()
 	var sel selection.Selection
 	var err error
+	if p.times {
+		ctx = pace.WithTimes(ctx)
+	}
 	if p.current {
 		sel, err = selection.Current(ctx, e.source, mint, maxt, p.matchers...)
 	} else {

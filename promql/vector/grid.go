@@ -59,3 +59,13 @@ const absentBits uint64 = 0x7ff0000000000002
 var absent = math.Float64frombits(absentBits)
 
 func isAbsent(v float64) bool { return math.Float64bits(v) == absentBits }
+
+// present counts the values that are not absent.
+func present(v []float64) (n int) {
+	for _, x := range v {
+		if !isAbsent(x) {
+			n++
+		}
+	}
+	return n
+}

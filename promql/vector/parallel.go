@@ -3,11 +3,14 @@ package vector
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"runtime"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/prometheus/prometheus/promql/parser"
 )
 
 // Waking another processor may take 0.1 ms. So one goroutine evaluates a few series alone, unless
@@ -25,11 +28,12 @@ func (r *run) parallel(ctx context.Context, n, portion int, do func(w *worker, f
 	var first error
 	var next atomic.Int64
 	share := func(do func(w *worker, from, to int) error) {
-		w := newWorker(r.p, r.sel, r.budget, r.has)
+		w := newWorker(ctx, r.p, r.sel, r.budget, r.has)
 		if w.log = r.log; r.samples {
 			w.need = nil
 		}
 		err := w.work(ctx, n, portion, &next, do)
+		r.memory.Give(w.charged)
 		mu.Lock()
 		defer mu.Unlock()
 		if err != nil && first == nil {
@@ -51,15 +55,17 @@ func (r *run) parallel(ctx context.Context, n, portion int, do func(w *worker, f
 	return first
 }
 
-// work takes portions until none are left. It turns a panic into an error of this query, as the
-// engine does.
+// rescue turns a panic into an error of the query, as the engine does. It must be deferred.
+func rescue(log *slog.Logger, expr parser.Expr, err *error) {
+	if p := recover(); p != nil {
+		log.Error("panic during query evaluation", "expr", expr, "err", p, "stack", string(debug.Stack()))
+		*err = fmt.Errorf("unexpected error: %v", p)
+	}
+}
+
+// work takes portions until none are left.
 func (w *worker) work(ctx context.Context, n, portion int, next *atomic.Int64, do func(w *worker, from, to int) error) (err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			w.log.Error("panic during query evaluation", "expr", w.p.expr, "err", p, "stack", string(debug.Stack()))
-			err = fmt.Errorf("unexpected error: %v", p)
-		}
-	}()
+	defer rescue(w.log, w.p.expr, &err)
 	for began := time.Now(); ; {
 		from := int(next.Add(int64(portion))) - portion
 		if from >= n {

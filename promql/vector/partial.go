@@ -5,6 +5,8 @@ import (
 
 	prom "github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/minitrue/minitrue/promql/kernel"
 )
 
 // partial holds the aggregated values of some series. It has a row for each group and a cell for
@@ -97,7 +99,7 @@ func (p *partial) addUp(from int, points []float64) error {
 			v[k] = x
 			continue
 		}
-		v[k], c[k] = add(x, v[k], c[k])
+		v[k], c[k] = kernel.Add(x, v[k], c[k])
 	}
 	return nil
 }
@@ -152,7 +154,7 @@ func (p *partial) mergeCell(k int, o *partial, m int) {
 	v, x := &p.v[k], o.v[m]
 	switch p.op {
 	case parser.SUM, parser.AVG:
-		*v, p.c[k] = add(x, *v, p.c[k]+o.c[m])
+		*v, p.c[k] = kernel.Add(x, *v, p.c[k]+o.c[m])
 	case parser.MIN:
 		if *v > x || math.IsNaN(*v) {
 			*v = x

@@ -9,6 +9,9 @@ import (
 	"github.com/prometheus/prometheus/model/timestamp"
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/promql/parser/posrange"
+
+	"github.com/minitrue/minitrue/promql/kernel"
+	"github.com/minitrue/minitrue/promql/operator"
 )
 
 // fn is the function that turns a window into a value.
@@ -26,6 +29,8 @@ const (
 	fnMax
 	fnLast
 	fnPresent
+	fnKernel // a function of package kernel
+	fnFirst  // the same, but it keeps the metric name
 )
 
 var functions = map[string]fn{
@@ -35,7 +40,7 @@ var functions = map[string]fn{
 }
 
 // drops reports whether a function drops the metric name.
-func (f fn) drops() bool { return !f.lasts() }
+func (f fn) drops() bool { return !f.lasts() && f != fnFirst }
 
 // lasts reports whether a function uses only the last sample.
 func (f fn) lasts() bool { return f == fnSelect || f == fnLast }
@@ -56,6 +61,11 @@ type plan struct {
 	grid     grid
 	out      int64 // time of the first point; the others follow at intervals of grid.step
 	fn       fn
+	name     string               // of the function; "" for a selector
+	args     []float64            // its arguments that are numbers
+	kernel   kernel.Kernel        // for fnKernel and fnFirst
+	offset   int64                // from the end of a window to the time of its point, ms; only for a kernel
+	subquery *parser.SubqueryExpr // stands in the place of matchers; may be nil
 	matchers []*labels.Matcher
 	window   float64                // length of the range in seconds
 	arg      posrange.PositionRange // position of the function's argument, for annotations
@@ -67,6 +77,7 @@ type plan struct {
 
 	coarsest int64 // resolution of the whole plan, if this is a part of its steps
 	current  bool  // repeat readings while they are current; see package pace
+	times    bool  // the value of a reading is its time
 }
 
 // resolution returns the longest buckets (ms) that may stand for samples that are no longer kept.
@@ -90,8 +101,9 @@ type steps struct {
 	start, step int64 // ms
 	n           int
 	lookback    time.Duration
-	ranks       bool // also plan topk and bottomk
-	current     bool // selectors see readings while they are current
+	ranks       bool            // also plan topk and bottomk
+	current     bool            // selectors see readings while they are current
+	times       *labels.Matcher // see pace.Mark
 }
 
 func stepsOf(s *parser.EvalStmt) (steps, bool) {
@@ -108,12 +120,9 @@ func stepsOf(s *parser.EvalStmt) (steps, bool) {
 }
 
 // planOf plans an expression. ok is false when this package does not know the expression. A fixed
-// expression has the same value at all steps, so it is evaluated once.
+// expression has the same value at all steps, so it gets a single one.
 func (st steps) planOf(e parser.Expr, fixed bool) (p *plan, ok bool) {
 	p = &plan{expr: e, out: st.start, grid: grid{start: st.start, step: st.step, n: st.n}}
-	if fixed {
-		p.grid.n = 1
-	}
 	e = unwrap(e)
 	if a, isAgg := e.(*parser.AggregateExpr); isAgg {
 		switch a.Op {
@@ -135,7 +144,7 @@ func (st steps) planOf(e parser.Expr, fixed bool) (p *plan, ok bool) {
 		e = unwrap(a.Expr)
 	}
 	vs, back, ok := st.function(p, e)
-	if !ok || (vs.Timestamp != nil) != fixed {
+	if !ok || (vs.Timestamp != nil) != fixed || p.subquery != nil && (fixed || p.agg != 0) {
 		return nil, false
 	}
 	if back%time.Millisecond != 0 || vs.OriginalOffset%time.Millisecond != 0 {
@@ -156,6 +165,12 @@ func (st steps) planOf(e parser.Expr, fixed bool) (p *plan, ok bool) {
 	p.grid.back = back.Milliseconds()
 	p.matchers = vs.LabelMatchers
 	p.current = st.current && p.fn == fnSelect
+	if n := len(p.matchers) - 1; n >= 0 && p.matchers[n] == st.times {
+		p.matchers, p.times = p.matchers[:n], true
+	}
+	if p.kernel.Value != nil {
+		p.offset = p.out - p.grid.start
+	}
 	return p, p.grid.back > 0
 }
 
@@ -175,19 +190,37 @@ func (st steps) function(p *plan, e parser.Expr) (vs *parser.VectorSelector, bac
 	case *parser.VectorSelector:
 		return e, st.lookback, true
 	case *parser.Call:
-		if p.fn, ok = functions[e.Func.Name]; !ok {
-			return nil, 0, false
+		i := slices.IndexFunc(e.Args, func(arg parser.Expr) bool { return arg.Type() == parser.ValueTypeMatrix })
+		if i < 0 {
+			break
 		}
-		ms, ok := e.Args[0].(*parser.MatrixSelector)
-		if !ok {
-			return nil, 0, false // a subquery
+		if args, ok := operator.Numbers(slices.Concat(e.Args[:i], e.Args[i+1:])...); !ok || !p.call(e.Func.Name, args) {
+			break
 		}
-		p.arg = ms.PositionRange()
-		p.window = ms.Range.Seconds()
-		vs, ok = ms.VectorSelector.(*parser.VectorSelector)
-		return vs, ms.Range, ok
+		switch arg := e.Args[i].(type) {
+		case *parser.MatrixSelector:
+			p.arg, p.window = arg.PositionRange(), arg.Range.Seconds()
+			vs, ok = arg.VectorSelector.(*parser.VectorSelector)
+			return vs, arg.Range, ok
+		case *parser.SubqueryExpr:
+			p.subquery, p.window = arg, arg.Range.Seconds()
+			return &parser.VectorSelector{OriginalOffset: arg.OriginalOffset, Timestamp: arg.Timestamp}, arg.Range, arg.Step >= time.Millisecond
+		}
 	}
 	return nil, 0, false
+}
+
+// call sets the function of a plan. It reports whether the function is known with these arguments.
+func (p *plan) call(name string, args []float64) (ok bool) {
+	p.name, p.args = name, args
+	if p.fn, ok = functions[name]; ok {
+		return true
+	}
+	if p.fn = fnKernel; name == "first_over_time" {
+		p.fn = fnFirst
+	}
+	p.kernel, ok = kernel.Lookup(name, args)
+	return ok
 }
 
 func unwrap(e parser.Expr) parser.Expr {

@@ -28,8 +28,10 @@ type request struct {
 	K                 int // for topk and bottomk
 	By                []string
 	Without           bool
-	Current           bool  `json:",omitempty"` // older nodes refuse it, and their samples are read
-	Behind, Ahead     int64 `json:",omitempty"` // of the grid, ms; older nodes refuse them too
+	Current           bool      `json:",omitempty"` // older nodes refuse it, and their samples are read
+	Behind, Ahead     int64     `json:",omitempty"` // of the grid, ms; older nodes refuse them too
+	Args              []float64 `json:",omitempty"` // of the function
+	Offset            int64     `json:",omitempty"` // ms
 }
 
 type matcher struct {
@@ -59,6 +61,7 @@ func (p *plan) sendable() bool {
 	return p.agg != 0 && ranks == (p.k > 0) && p.k <= mostK && p.newNames().fixed != "" &&
 		(!p.current || p.fn == fnSelect) && p.k >= 0 && 0 < g.n && g.n <= mostSteps && 0 < g.step && g.step <= mostTime/int64(g.n) && 0 < g.back && within(g.back) && within(g.start) &&
 		0 <= g.ahead && g.ahead <= g.behind && within(g.behind) && (g.behind == 0 || p.fn.ends()) &&
+		within(p.offset) && magnitude(p.args) <= huge &&
 		within(p.coarsest) && p.coarsest >= 0 && !math.IsNaN(p.window) && !math.IsInf(p.window, 0) &&
 		len(p.matchers) <= mostLabels && len(p.by) <= mostLabels && slices.IsSorted(p.by) &&
 		// JSON would change them.
@@ -70,11 +73,7 @@ func (p *plan) request() ([]byte, error) {
 	g := p.grid
 	q := request{Start: g.start, Step: g.step, Back: g.back, Steps: g.n, Resolution: p.resolution(), Window: p.window, K: p.k, By: p.by, Without: p.without, Current: p.current}
 	q.Behind, q.Ahead = g.behind, g.ahead
-	for name, f := range functions {
-		if f == p.fn {
-			q.Function = name
-		}
-	}
+	q.Function, q.Args, q.Offset = p.name, p.args, p.offset
 	for name, op := range aggregations {
 		if op == p.agg {
 			q.Aggregation = name
@@ -98,10 +97,8 @@ func planFrom(b []byte) (*plan, error) {
 		return nil, fmt.Errorf("%w: %w", errPlan, err)
 	}
 	p := &plan{grid: grid{q.Start, q.Step, q.Steps, q.Back, q.Behind, q.Ahead}, window: q.Window, agg: aggregations[q.Aggregation], k: q.K, by: q.By, without: q.Without, coarsest: q.Resolution, current: q.Current}
-	if q.Function != "" {
-		if p.fn = functions[q.Function]; p.fn == fnSelect {
-			return nil, fmt.Errorf("%w: it has the function %.50q", errPlan, q.Function)
-		}
+	if p.offset = q.Offset; q.Function != "" && !p.call(q.Function, q.Args) {
+		return nil, fmt.Errorf("%w: it has the function %.50q", errPlan, q.Function)
 	}
 	if len(q.Matchers) > mostLabels {
 		return nil, fmt.Errorf("%w: it has %d matchers", errPlan, len(q.Matchers))

@@ -42,14 +42,6 @@ type answer struct {
 	notes  annotations.Annotations
 }
 
-// points returns the number of points in an answer; a may be nil.
-func (a *answer) points() (n int64) {
-	if a != nil {
-		n = int64(a.matrix.TotalSamples())
-	}
-	return n
-}
-
 // check returns an error if the labels of the result may be wrong.
 func (r *run) check() error {
 	if (r.names.fixed == "" || r.names.odd) && twice(r.sel, r.has) {

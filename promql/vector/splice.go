@@ -18,86 +18,32 @@ import (
 // these selectors from finished points. The storage below answers all others.
 type splice struct {
 	below   storage.Queryable
-	places  []place
 	answers []spliced
-}
-
-// place is a subtree and its position in the query.
-type place struct {
-	plan *plan
-	set  func(parser.Expr)
-	in   []place // for topk and bottomk: what to evaluate if the whole subtree cannot be
 }
 
 // spliced holds the points of a subtree, and its steps.
 type spliced struct {
 	*answer
-	plan *plan
+	steps steps
 	// Matcher of the selector in its place, compared by pointer because a query text could contain
 	// an equal one.
 	marker *labels.Matcher
 }
 
-// find looks for the largest subtrees that this package can evaluate.
-func (s *splice) find(st steps, stmt *parser.EvalStmt) {
-	s.places, s.answers = nil, nil
-	odd := false
-	parser.Inspect(stmt.Expr, func(n parser.Node, _ []parser.Node) error {
-		if c, ok := n.(*parser.Call); ok && c.Func.Name == "info" {
-			odd = true // info looks at the selectors in its arguments
-		}
-		return nil
-	})
-	if !odd {
-		s.walk(st, &stmt.Expr, false, true)
-	}
-}
-
-// walk examines a subtree. A plain selector is not worth replacing, and its parent may need to see
-// it.
-func (s *splice) walk(st steps, e *parser.Expr, fixed, root bool) {
-	if p, ok := st.planOf(*e, fixed); ok && (root || p.agg != 0 || p.fn != fnSelect) {
-		s.places = append(s.places, place{p, func(x parser.Expr) { *e = x }, st.inside(*e, p, fixed)})
-		return
-	}
-	switch n := (*e).(type) {
-	case *parser.ParenExpr:
-		s.walk(st, &n.Expr, fixed, false)
-	case *parser.UnaryExpr:
-		s.walk(st, &n.Expr, fixed, false)
-	case *parser.StepInvariantExpr:
-		s.walk(st, &n.Expr, true, false)
-	case *parser.AggregateExpr:
-		s.walk(st, &n.Expr, fixed, false)
-	case *parser.BinaryExpr:
-		s.walk(st, &n.LHS, fixed, false)
-		s.walk(st, &n.RHS, fixed, false)
-	case *parser.Call:
-		switch n.Func.Name {
-		case "absent", "absent_over_time", "timestamp", "start_timestamp":
-			return // they need to see their arguments
-		}
-		for i := range n.Args {
-			s.walk(st, &n.Args[i], fixed, false)
-		}
-	}
-}
-
-// inside looks for known expressions in an aggregation that only other nodes can evaluate.
-func (st steps) inside(e parser.Expr, p *plan, fixed bool) []place {
-	if p.k == 0 {
-		return nil
-	}
-	var in splice
-	in.walk(st, &unwrap(e).(*parser.AggregateExpr).Expr, fixed, false)
-	return in.places
-}
+// reads reports whether an expression has a selector.
+func reads(e parser.Expr) bool { return len(parser.ExtractSelectors(e)) > 0 }
 
 // put replaces a subtree by a selector for its points.
-func (s *splice) put(pl place, a *answer) {
+func (s *splice) put(e *parser.Expr, a *answer, st steps) {
+	if !reads(*e) {
+		return
+	}
 	m := &labels.Matcher{Type: labels.MatchEqual, Name: "\xff", Value: strconv.Itoa(len(s.answers))}
-	s.answers = append(s.answers, spliced{a, pl.plan, m})
-	pl.set(&parser.VectorSelector{LabelMatchers: []*labels.Matcher{m}, PosRange: pl.plan.expr.PositionRange()})
+	s.answers = append(s.answers, spliced{a, st, m})
+	at, scalar := (*e).PositionRange(), (*e).Type() == parser.ValueTypeScalar
+	if *e = (&parser.VectorSelector{LabelMatchers: []*labels.Matcher{m}, PosRange: at}); scalar {
+		*e = &parser.Call{Func: parser.Functions["scalar"], Args: parser.Expressions{*e}, PosRange: at}
+	}
 }
 
 // Querier opens a querier over the finished points and the storage below.
@@ -133,19 +79,19 @@ func (s *pointSet) Next() bool                        { s.i++; return s.i < len(
 func (s *pointSet) Err() error                        { return nil }
 func (s *pointSet) Warnings() annotations.Annotations { return s.notes }
 func (s *pointSet) At() storage.Series {
-	return &pointSeries{s.matrix[s.i].Metric, s.matrix[s.i].Floats, s.plan}
+	return &pointSeries{s.matrix[s.i].Metric, s.matrix[s.i].Floats, &s.steps}
 }
 
 type pointSeries struct {
 	labels labels.Labels
 	points []prom.FPoint
-	plan   *plan
+	steps  *steps
 }
 
 func (s *pointSeries) Labels() labels.Labels { return s.labels }
 
 func (s *pointSeries) Iterator(chunkenc.Iterator) chunkenc.Iterator {
-	return &pointIterator{points: s.points, out: s.plan.out, step: s.plan.grid.step, n: s.plan.grid.n, i: -1}
+	return &pointIterator{points: s.points, out: s.steps.start, step: s.steps.step, n: s.steps.n, i: -1}
 }
 
 // pointIterator has a sample at every step. Without a point at a step it returns a stale marker,

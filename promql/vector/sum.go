@@ -1,39 +1,22 @@
 package vector
 
-import "math"
+import (
+	"math"
 
-// add adds x to a compensated sum (Neumaier 1974), as Prometheus does.
-func add(x, sum, c float64) (float64, float64) {
-	t := sum + x
-	switch {
-	case math.IsInf(t, 0):
-		return t, 0
-	case math.Abs(sum) >= math.Abs(x):
-		c += (sum - t) + x
-	default:
-		c += (x - t) + sum
-	}
-	return t, c
-}
-
-// twoSum returns a sum and its rounding error (Knuth).
-func twoSum(a, b float64) (sum, rest float64) {
-	sum = a + b
-	z := sum - a
-	return sum, (a - (sum - z)) + (b - z)
-}
+	"github.com/minitrue/minitrue/promql/kernel"
+)
 
 // doubled is a sum with its rounding error. It has twice the precision.
 type doubled struct{ sum, rest float64 }
 
 func (d doubled) plus(x float64) doubled {
-	s, e := twoSum(d.sum, x)
-	d.sum, d.rest = twoSum(s, d.rest+e)
+	s, e := kernel.TwoSum(d.sum, x)
+	d.sum, d.rest = kernel.TwoSum(s, d.rest+e)
 	return d
 }
 
 func (d doubled) minus(o doubled) float64 {
-	s, e := twoSum(d.sum, -o.sum)
+	s, e := kernel.TwoSum(d.sum, -o.sum)
 	return s + (e + (d.rest - o.rest))
 }
 
@@ -64,9 +47,9 @@ func (w *worker) sums(out []float64) error {
 		case math.Abs(x) <= math.MaxFloat64:
 			return x
 		case w.p.fn == fnSum:
-			return sumOf(u.v[lo:hi])
+			return kernel.Sum(u.v[lo:hi])
 		}
-		return meanOf(u.v[lo:hi])
+		return kernel.Mean(u.v[lo:hi])
 	})
 	if coarse {
 		return errCoarse
@@ -87,11 +70,11 @@ func magnitude(v []float64) float64 {
 }
 
 // plain returns a sum and its rounding error. If both are finite, no step overflowed. Then the
-// result equals that of add bit for bit, but needs no branches.
+// result equals that of kernel.Add bit for bit, but needs no branches.
 func plain(v []float64) (sum, c float64) {
 	for _, x := range v {
 		var rest float64
-		sum, rest = twoSum(sum, x)
+		sum, rest = kernel.TwoSum(sum, x)
 		c += rest
 	}
 	return sum, c
@@ -103,40 +86,6 @@ func (w *worker) mean(sum float64, lo, hi int) float64 {
 		return sum / float64(w.u.count(lo, hi))
 	}
 	return sum
-}
-
-func sumOf(v []float64) float64 {
-	var sum, c float64
-	for _, x := range v {
-		sum, c = add(x, sum, c)
-	}
-	if math.IsInf(sum, 0) {
-		return sum
-	}
-	return sum + c
-}
-
-// meanOf computes the mean as Prometheus does. If the sum overflows, it continues step by step.
-func meanOf(v []float64) float64 {
-	sum, c, n := v[0], 0.0, 1.0
-	for i, x := range v[1:] {
-		s, d := add(x, sum, c)
-		if math.IsInf(s, 0) {
-			return stepwiseMean(v[i+1:], sum/n, c/n, n)
-		}
-		sum, c, n = s, d, n+1
-	}
-	return sum/n + c/n
-}
-
-// stepwiseMean continues a mean of n earlier values with v.
-func stepwiseMean(v []float64, mean, c, n float64) float64 {
-	for _, x := range v {
-		n++
-		q := (n - 1) / n
-		mean, c = add(x/n, q*mean, q*c)
-	}
-	return mean + c
 }
 
 // doubt returns the smallest difference of two prefix sums that is exact enough. magnitude is the

@@ -9,12 +9,13 @@ import (
 
 	"github.com/minitrue/minitrue/chunk"
 	"github.com/minitrue/minitrue/chunk/estimate"
+	"github.com/minitrue/minitrue/promql/operator"
 )
 
 var (
 	// errUnfit means that this package cannot give the engine's answer for this data, so the engine
 	// must evaluate the plan.
-	errUnfit = errors.New("left to the engine")
+	errUnfit = operator.ErrUnfit
 	// errTogether means that one node must evaluate the plan over all of its series.
 	errTogether = errors.New("left to the node that was asked")
 	// errCoarse means that statistics are not exact enough for a series, so its samples must be

@@ -4,6 +4,8 @@ import (
 	"math"
 
 	"github.com/prometheus/prometheus/model/value"
+
+	"github.com/minitrue/minitrue/promql/kernel"
 )
 
 // huge limits the numbers that may be added in any order. With larger numbers a sum may overflow in
@@ -41,6 +43,26 @@ func (w *worker) each(out []float64, f func(lo, hi int) float64) {
 	}
 }
 
+// kernel evaluates a function of package kernel.
+func (w *worker) kernel(out []float64) error {
+	const long = 1 << 10 // samples of a window that is worth a look at the context
+	u, g, k := &w.u, &w.p.grid, w.p.kernel
+	w.window.Reset(u.t, u.v)
+	lo, hi := 0, 0
+	for i := range out {
+		end := g.at(i)
+		hi = after(u.t, hi, end)
+		if lo = after(u.t[:hi], lo, end-g.back); hi-lo > long && w.ctx.Err() != nil {
+			return w.ctx.Err()
+		}
+		if out[i] = absent; hi-lo >= k.Least {
+			w.window.Move(lo, hi, end+w.p.offset)
+			out[i] = k.Value(&w.window)
+		}
+	}
+	return nil
+}
+
 // after returns the first index from i on with t[i] > x, or len(t). The search takes longer steps
 // the further it gets.
 func after(t []int64, i int, x int64) int {
@@ -74,9 +96,9 @@ func (w *worker) extremes(out []float64) {
 	v, isMax := w.u.v, w.p.fn == fnMax
 	if w.p.grid.overlap() <= 4 {
 		if isMax {
-			w.each(out, func(lo, hi int) float64 { return maxOf(v[lo:hi]) })
+			w.each(out, func(lo, hi int) float64 { return kernel.Max(v[lo:hi]) })
 		} else {
-			w.each(out, func(lo, hi int) float64 { return minOf(v[lo:hi]) })
+			w.each(out, func(lo, hi int) float64 { return kernel.Min(v[lo:hi]) })
 		}
 		return
 	}
@@ -102,24 +124,4 @@ func (w *worker) extremes(out []float64) {
 		}
 		return v[q[0]]
 	})
-}
-
-func maxOf(v []float64) float64 {
-	m := v[0]
-	for _, x := range v[1:] {
-		if x > m || math.IsNaN(m) {
-			m = x
-		}
-	}
-	return m
-}
-
-func minOf(v []float64) float64 {
-	m := v[0]
-	for _, x := range v[1:] {
-		if x < m || math.IsNaN(m) {
-			m = x
-		}
-	}
-	return m
 }

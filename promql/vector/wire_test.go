@@ -61,7 +61,8 @@ func TestPlansThatAreRefused(t *testing.T) {
 	for _, row := range [][2]string{
 		{`"Steps":5`, `"Steps":0`}, {`"Steps":5`, `"Steps":1000000000`}, {`"Steps":5`, `"Steps":-1`}, {`"Step":60000`, `"Step":0`},
 		{`"Step":60000`, `"Step":9000000000000000000`}, {`"Start":1`, `"Start":-9223372036854775808`}, {`"Back":300000`, `"Back":0`},
-		{`"Back":300000`, `"Back":9223372036854775807`}, {`"Resolution":0`, `"Resolution":-1`}, {`"Function":""`, `"Function":"deriv"`},
+		{`"Back":300000`, `"Back":9223372036854775807`}, {`"Resolution":0`, `"Resolution":-1`}, {`"Function":""`, `"Function":"guess"`},
+		{`"Function":""`, `"Function":"predict_linear"`}, {`"Function":""`, `"Function":"quantile_over_time","Args":[2]`},
 		{`"Aggregation":"sum"`, `"Aggregation":"quantile"`}, {`"Aggregation":"sum"`, `"Aggregation":""`}, {`"Aggregation":"sum"`, `"Aggregation":"topk"`},
 		{`"K":0`, `"K":3`}, {`"K":0`, `"K":-1`}, {`"Name":"__name__"`, `"Name":"other"`}, {`"Type":0`, `"Type":9`}, {`"Type":0`, `"Type":2`},
 		{`"By":["site"]`, `"By":["b","a"]`}, {`"K":0`, `"Later":1`}, {`"By":["site"]`, `"By":"site"`}, {`"Window":0`, `"Window":"NaN"`},

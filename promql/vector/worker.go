@@ -1,6 +1,8 @@
 package vector
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"log/slog"
 	"slices"
@@ -10,11 +12,14 @@ import (
 	prom "github.com/prometheus/prometheus/promql"
 
 	"github.com/minitrue/minitrue/chunk"
+	"github.com/minitrue/minitrue/chunk/budget"
 	"github.com/minitrue/minitrue/chunk/selection"
+	"github.com/minitrue/minitrue/promql/kernel"
 )
 
 // worker evaluates one series after another. Each goroutine has its own.
 type worker struct {
+	ctx    context.Context
 	p      *plan
 	sel    selection.Selection
 	budget *pointBudget
@@ -23,6 +28,8 @@ type worker struct {
 	need   chunk.Need                  // selects the chunks to read; nil: all
 
 	u       units
+	charged int64 // bytes taken from the budget for u
+	window  kernel.Window
 	chunks  []chunk.Chunk
 	data    []byte // data of chunks
 	queue   []int32
@@ -49,13 +56,15 @@ func (b *pointBudget) take(n int) error {
 	return nil
 }
 
-func newWorker(p *plan, sel selection.Selection, b *pointBudget, has []bool) *worker {
-	w := &worker{p: p, sel: sel, budget: b, has: has, names: p.newNames(), out: make([]float64, p.grid.n)}
+func newWorker(ctx context.Context, p *plan, sel selection.Selection, b *pointBudget, has []bool) *worker {
+	w := &worker{ctx: ctx, p: p, sel: sel, budget: b, has: has, names: p.newNames(), out: make([]float64, p.grid.n)}
 	w.cut = p.grid.cut
 	if p.fn.lasts() {
 		w.cut = p.grid.cutAbove // the last sample does not depend on where the chunk starts
 	}
-	w.need = w.cut
+	if w.window.Args = p.args; p.kernel.Value == nil {
+		w.need = w.cut
+	}
 	return w
 }
 
@@ -69,22 +78,22 @@ func (w *worker) series(i int) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	n := 0
-	for _, x := range w.out {
-		if !isAbsent(x) {
-			n++
-		}
-	}
+	n := present(w.out)
 	w.has[i] = n > 0 && w.p.fn.drops()
 	return n, w.budget.take(n)
 }
 
 // evaluate evaluates series i. It reads the data of the chunks that need selects; nil means all.
 func (w *worker) evaluate(i int, need chunk.Need) (err error) {
+	if w.u.reset(); w.p.times {
+		return w.times(i)
+	}
 	if err := w.read(i, need); err != nil {
 		return err
 	}
-	w.u.reset()
+	if err := w.admit(); err != nil {
+		return err
+	}
 	for k := range w.chunks {
 		c := &w.chunks[k]
 		switch {
@@ -109,7 +118,66 @@ func (w *worker) evaluate(i int, need chunk.Need) (err error) {
 	if w.u.mixed {
 		w.u.level(w.p.fn)
 	}
+	return w.apply()
+}
+
+// over evaluates the points of a subquery into w.out, and returns the number of results.
+func (w *worker) over(points []prom.FPoint) (int, error) {
+	w.u.reset()
+	for _, p := range points {
+		w.u.t, w.u.v = append(w.u.t, p.T), append(w.u.v, p.F)
+	}
+	err := cmp.Or(w.ctx.Err(), w.apply())
+	return present(w.out), err
+}
+
+// times evaluates series i of a selector whose values are the times of the readings.
+func (w *worker) times(i int) (err error) {
+	var timed bool
+	w.data = w.data[:0]
+	if w.chunks, timed, err = w.sel.(selection.Timed).Read(w.chunks[:0], &w.data, i, nil); err == nil {
+		err = w.admit()
+	}
+	for k := 0; k < len(w.chunks) && err == nil; k++ {
+		err = w.u.addSamples(fnSelect, &w.chunks[k])
+	}
+	for k, t := range w.u.t {
+		if !timed && !isAbsent(w.u.v[k]) {
+			w.u.v[k] = kernel.Seconds(t)
+		}
+	}
+	w.lasts(w.out)
+	return err
+}
+
+// admit charges for a series if the plan needs all its samples at once. The engine takes a long
+// series, because it keeps only one window. It also takes buckets, and says what it estimated.
+func (w *worker) admit() error {
+	const most, sampleBytes = 1 << 20, 32
+	if w.p.kernel.Value == nil && !w.p.times {
+		return nil
+	}
+	var samples int64
+	for i := range w.chunks {
+		c := &w.chunks[i]
+		if samples += int64(c.Samples); c.Encoding == chunk.Downsampled || samples > min(most, w.budget.max) {
+			return errUnfit
+		}
+	}
+	if more := samples*sampleBytes - w.charged; more > 0 {
+		if err := budget.From(w.ctx).Take(more); err != nil {
+			return err
+		}
+		w.charged += more
+	}
+	return nil
+}
+
+// apply computes w.out from the units.
+func (w *worker) apply() error {
 	switch w.p.fn {
+	case fnKernel, fnFirst:
+		return w.kernel(w.out)
 	case fnSelect, fnLast:
 		w.lasts(w.out)
 	case fnRate, fnIncrease, fnDelta:
