@@ -3,11 +3,14 @@ package promql_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
+	prom "github.com/prometheus/prometheus/promql"
 
 	"github.com/minitrue/minitrue/promql"
 	"github.com/minitrue/minitrue/promql/storagetest"
+	"github.com/minitrue/minitrue/promql/vector"
 )
 
 // A rain gauge that reports once an hour is there between its reports, and timestamp knows when the
@@ -24,9 +27,19 @@ func TestHourlyReadingsAreThere(t *testing.T) {
 	if err := app.Commit(); err != nil {
 		t.Fatal(err)
 	}
-	last := (dataStart - 2*hour) / 1000
-	follows := serve(t, promql.Options{Queryable: s, Pace: true}).URL
-	plain := serve(t, promql.Options{Queryable: s}).URL
+	t.Run("Prometheus", func(t *testing.T) { askForRain(t, promql.Options{Queryable: s}) })
+	t.Run("vector", func(t *testing.T) {
+		askForRain(t, promql.Options{Queryable: s, Accelerate: func(e *prom.Engine) prom.QueryEngine { return vector.New(e, s, vector.Options{}) }})
+	})
+}
+
+// askForRain asks as a client and as a rule.
+func askForRain(t *testing.T, o promql.Options) {
+	last := dataStart/1000 - 2*3600
+	plain := serve(t, o).URL
+	o.Pace = true
+	follows, rules := serve(t, o).URL, promql.NewAPI(o)
+	defer rules.Close()
 	for _, row := range []struct {
 		base, query string
 		after       int64 // seconds since the last reading
@@ -65,6 +78,13 @@ func TestHourlyReadingsAreThere(t *testing.T) {
 		}
 		if got != row.want {
 			t.Errorf("%s, %d s after the last reading, lookback %q: %q, want %q", row.query, row.after, row.more, got, row.want)
+		}
+		if row.base != follows || row.more != "" {
+			continue
+		}
+		v, err := rules.Evaluate(t.Context(), row.query, time.Unix(last+row.after, 0))
+		if err != nil || len(v) != len(result) || len(v) > 0 && fmt.Sprintf("%.0f", v[0].F) != row.want {
+			t.Errorf("the rule %s, %d s after the last reading: %v, %v, want %q", row.query, row.after, v, err, row.want)
 		}
 	}
 }

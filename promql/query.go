@@ -17,8 +17,6 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/stats"
 
-	"github.com/minitrue/minitrue/chunk/budget"
-	"github.com/minitrue/minitrue/chunk/pace"
 	"github.com/minitrue/minitrue/chunk/series"
 	"github.com/minitrue/minitrue/promql/cost"
 )
@@ -128,28 +126,14 @@ func (a *API) run(r *http.Request, limit int, build build) (reply, error) {
 	}
 	ctx, cancel := context.WithTimeout(series.AllowResolution(r.Context(), resolution), timeout)
 	defer cancel()
-	follows := a.o.Pace && lookback == 0
-	if follows {
-		ctx = pace.Follow(ctx)
-	}
-	perStep := r.Form.Get("stats") == "all"
-	source := &metered{Queryable: a.o.Queryable, memory: budget.From(ctx)}
-	times := newTimed(source)
-	q, err := build(ctx, times, prom.NewPrometheusQueryOpts(perStep, lookback, nil), text)
+	o := prom.NewPrometheusQueryOpts(r.Form.Get("stats") == "all", lookback, nil)
+	source := a.source(ctx, lookback)
+	q, err := build(ctx, source, o, text)
 	if err != nil {
 		return reply{}, unbuilt(err)
 	}
 	rep := reply{query: text, done: q.Close}
-	if s, ok := q.Statement().(*parser.EvalStmt); ok {
-		if err := a.estimate(source, s); err != nil {
-			return rep, err
-		}
-		if follows {
-			times.replace(&s.Expr)
-			ctx = pace.Mark(ctx, times.marker)
-		}
-	}
-	res := q.Exec(ctx)
+	res := a.exec(ctx, source, q)
 	if res.Err != nil {
 		return rep, res.Err
 	}
