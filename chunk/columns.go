@@ -3,6 +3,7 @@ package chunk
 import (
 	"fmt"
 	"math"
+	"slices"
 	"sort"
 
 	"github.com/prometheus/prometheus/model/histogram"
@@ -18,16 +19,25 @@ type Columns struct {
 // Reset removes the samples and keeps the memory.
 func (c *Columns) Reset() { c.T, c.V = c.T[:0], c.V[:0] }
 
+// Bounds returns where the times in [mint, maxt] begin and end.
+func Bounds(t []int64, mint, maxt int64) (lo, hi int) {
+	lo, _ = slices.BinarySearch(t, mint)
+	return lo, lo + sort.Search(len(t)-lo, func(i int) bool { return t[lo+i] > maxt })
+}
+
 // AppendTo appends all samples of a float chunk to dst. For a Downsampled chunk it appends the last
 // sample of each bucket. After an error dst is unchanged.
-func (c Chunk) AppendTo(dst *Columns) error {
+func (c Chunk) AppendTo(dst *Columns) error { return c.AppendRange(dst, math.MinInt64, math.MaxInt64) }
+
+// AppendRange is AppendTo for a reader of [mint, maxt] (ms). It may leave out other samples.
+func (c *Chunk) AppendRange(dst *Columns, mint, maxt int64) error {
 	n := len(dst.T)
 	var err error
 	switch c.Encoding {
 	case XOR:
 		err = appendXOR(dst, c.Data)
 	case Dense:
-		err = c.appendDense(dst)
+		err = c.appendDense(dst, mint, maxt)
 	case Downsampled:
 		err = c.appendLast(dst)
 	default:

@@ -22,7 +22,7 @@ func denseOf(c Columns) Chunk {
 	return d
 }
 
-// roundTrip encodes and decodes samples, and appends them to others.
+// roundTrip encodes and decodes samples, and appends them to others. It also decodes parts.
 func roundTrip(t testing.TB, e *denseEncoder, want Columns) Chunk {
 	t.Helper()
 	c, _ := e.encode(nil, want.T, want.V)
@@ -32,6 +32,18 @@ func roundTrip(t testing.TB, e *denseEncoder, want Columns) Chunk {
 	}
 	if got.T[0] != 7 || got.V[0] != 7 || !sameColumns(Columns{got.T[1:], got.V[1:]}, want) {
 		t.Fatalf("%d samples changed (times %x, values %x)", len(want.T), c.Times, c.Data)
+	}
+	n := len(want.T)
+	for _, lo := range []int{0, n / 3, n * 5 / 7, n - 1} {
+		hi := lo + (n-lo+1)/2
+		mint := want.T[lo]
+		if lo%2 == 1 {
+			mint = want.T[lo-1] + 1
+		}
+		got.Reset()
+		if err := c.AppendRange(&got, mint, want.T[hi-1]); err != nil || !sameColumns(got, Columns{want.T[lo:hi], want.V[lo:hi]}) {
+			t.Fatalf("samples %d to %d of %d changed: %v (times %x, values %x)", lo, hi, n, err, c.Times, c.Data)
+		}
 	}
 	return c
 }

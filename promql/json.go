@@ -20,11 +20,12 @@ const flushSize = 64 << 10 // bytes that an encoder buffers before it writes
 // encoder writes JSON while it is built. So a result with millions of points is never in memory as
 // text. The encoder stops after the first error of its writer.
 type encoder struct {
-	buf   []byte
-	w     io.Writer
-	err   error
-	begun bool // a part was written
-	texts *cache.Table[labelsText]
+	buf    []byte
+	w      io.Writer
+	err    error
+	begun  bool // a part was written
+	texts  *cache.Table[labelsText]
+	stamps [1024]stamp // by the index of a point in its series
 }
 
 // encoders reuses encoders and their buffers.
@@ -167,7 +168,7 @@ func appendDecimal(b []byte, f float64) ([]byte, bool) {
 	if !(f > -1e11 && f < 1e11) || f == 0 && math.Signbit(f) {
 		return b, false
 	}
-	switch n := int64(math.Round(f * 1e4)); {
+	switch n := int64(math.RoundToEven(f * 1e4)); {
 	case float64(int64(f)) == f:
 		return strconv.AppendInt(b, int64(f), 10), true
 	case float64(n)/1e4 != f:

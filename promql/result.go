@@ -2,6 +2,7 @@ package promql
 
 import (
 	"encoding/json"
+	"math"
 	"strconv"
 
 	"github.com/prometheus/prometheus/model/exemplar"
@@ -81,16 +82,8 @@ func (e *encoder) matrix(m prom.Matrix) {
 		}
 		e.raw(`{"metric":`)
 		e.labels(s.Metric)
-		open := `,"values":[`
-		for _, p := range s.Floats {
-			e.raw(open)
-			open = ","
-			e.float(p.T, p.F)
-		}
-		if len(s.Floats) > 0 {
-			e.raw("]")
-		}
-		open = `,"histograms":[`
+		e.floats(s.Floats)
+		open := `,"histograms":[`
 		for _, p := range s.Histograms {
 			e.raw(open)
 			open = ","
@@ -107,11 +100,41 @@ func (e *encoder) matrix(m prom.Matrix) {
 	e.raw("]")
 }
 
-func (e *encoder) float(t int64, f float64) {
-	b := appendTime(append(e.buf, '['), t)
-	b = appendQuoted(append(b, ','), f)
+// stamp is the text that opens a point, such as [1700000000," with its time in ms.
+type stamp struct {
+	t    int64
+	n    uint8
+	text [31]byte
+}
+
+// floats writes the points of a series. Series share their times, and a sensor often repeats its
+// value, so both texts are reused.
+func (e *encoder) floats(points []prom.FPoint) {
+	if len(points) == 0 {
+		return
+	}
+	b := append(e.buf, `,"values":`...)
+	var value []byte // the text of the previous value, while it is in the buffer
+	separator := byte('[')
+	for i, p := range points {
+		s := &e.stamps[uint(i)%uint(len(e.stamps))]
+		if s.t != p.T || s.n == 0 {
+			s.t, s.n = p.T, uint8(len(append(appendTime(append(s.text[:0], '['), p.T), `,"`...)))
+		}
+		b, separator = append(append(b, separator), s.text[:s.n]...), ','
+		if from := len(b); value != nil && math.Float64bits(p.F) == math.Float64bits(points[i-1].F) {
+			b = append(b, value...)
+		} else {
+			b = appendFloat(b, p.F)
+			value = b[from:]
+		}
+		if b = append(b, `"]`...); len(b) >= flushSize {
+			e.buf = b
+			e.flush()
+			b, value = e.buf, nil
+		}
+	}
 	e.buf = append(b, ']')
-	e.spill()
 }
 
 func (e *encoder) histogram(t int64, h *histogram.FloatHistogram) {

@@ -7,6 +7,25 @@ func integersIn(v []float64) []int64 {
 	return unsafe.Slice((*int64)(unsafe.Pointer(unsafe.SliceData(v))), len(v))
 }
 
+// skip removes up to n deltas from the front of a plain column, in whole bytes. It returns their
+// number and their sum.
+func (c *intColumn) skip(n int) (skipped int, sum int64) {
+	per := perByte(c.size)
+	front := c.symbols[:n/per]
+	if per == 1 {
+		for _, b := range front {
+			sum += int64(b)
+		}
+	} else {
+		table := &digits[c.size]
+		for _, b := range front {
+			sum += int64(table[b] * 0x0101010101010101 >> 56) // the top byte gets the sum of all bytes
+		}
+	}
+	c.symbols, skipped = c.symbols[len(front):], len(front)*per
+	return skipped, (sum + int64(skipped)*c.base) * c.step
+}
+
 // decimals decodes a plain column of decimals in one pass. Most sensors have such a column.
 func (c *intColumn) decimals(v []float64, x int64, p float64) {
 	v[0] = float64(x) / p

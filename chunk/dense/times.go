@@ -23,6 +23,22 @@ func (e *Encoder) AppendValues(buf []byte, v []float64, first float64) []byte {
 	return e.values.append(buf, v, first)
 }
 
+// Interval returns the distance of the n times of a column, or 0 if it varies.
+func Interval(b []byte, n int) uint64 {
+	if c, ok := parseTimes(b, n); ok && c.constant() {
+		return uint64(c.base * c.step)
+	}
+	return 0
+}
+
+func parseTimes(b []byte, n int) (c intColumn, ok bool) {
+	if len(b) < 2 || n < 2 {
+		return c, false
+	}
+	c, ok = parseInts(b[2:], b[0], b[1], n-1)
+	return c, ok && len(c.rest) == 0 && c.flags&(flagFirst|flagPatches) == 0
+}
+
 // DecodeTimes sets t to the times of a column. It returns false if the bytes are damaged, or if the
 // times do not rise.
 func DecodeTimes(t []int64, b []byte, first int64) bool {
@@ -30,17 +46,8 @@ func DecodeTimes(t []int64, b []byte, first int64) bool {
 		t[0] = first
 		return len(b) == 0
 	}
-	if len(b) < 2 {
-		return false
-	}
-	c, ok := parseInts(b[2:], b[0], b[1], len(t)-1)
-	if !ok || len(c.rest) > 0 || c.flags&(flagFirst|flagPatches) != 0 {
-		return false
-	}
-	if c.constant() {
-		return c.regular(t, first)
-	}
-	if !c.decode(t, first) {
+	c, ok := parseTimes(b, len(t))
+	if !ok || !c.decode(t, first) {
 		return false
 	}
 	last := first
@@ -52,27 +59,14 @@ func DecodeTimes(t []int64, b []byte, first int64) bool {
 	return rising
 }
 
-// regular sets times with equal intervals.
-func (c *intColumn) regular(t []int64, first int64) bool {
-	step := uint64(c.base * c.step)
-	if left := uint64(math.MaxInt64) - uint64(first); step == 0 || step > left/uint64(len(t)-1) {
-		return false // the times do not rise, or they overflow
-	}
-	for i := range t {
-		t[i] = first
-		first += int64(step)
-	}
-	return true
-}
-
 // Pauses reports whether two adjacent times in a column of n times are more than limit apart, or if
 // the bytes are damaged. Usually the header shows that they are not.
 func Pauses(b []byte, n int, limit int64) bool {
-	if len(b) < 2 || n < 2 {
+	c, ok := parseTimes(b, n)
+	if !ok {
 		return true
 	}
-	c, ok := parseInts(b[2:], b[0], b[1], n-1)
-	if ok && c.order == 1 && c.count == 0 && c.dict == nil && c.step > 0 {
+	if c.order == 1 && c.count == 0 && c.dict == nil && c.step > 0 {
 		if most := float64(c.base) + math.Ldexp(float64(c.size), int(c.low)) - 1; most*float64(c.step) <= float64(limit) {
 			return false
 		}

@@ -2,8 +2,9 @@ package dense
 
 import "math"
 
-// DecodeValues decodes a column into v.
-func DecodeValues(v []float64, b []byte, first float64) bool {
+// DecodeValues decodes a column of len(v) values. Only v[lo:hi] is sure to be set; it must not be
+// empty.
+func DecodeValues(v []float64, b []byte, first float64, lo, hi int) bool {
 	f, flags, size, b, ok := form(b)
 	if !ok {
 		return false
@@ -21,7 +22,8 @@ func DecodeValues(v []float64, b []byte, first float64) bool {
 	if f.kind == kindDecimal && c.plain() {
 		e, ok := c.expand(len(v) - 1)
 		if ok {
-			c.decimals(v, x0, pow10[f.arg])
+			skipped, sum := c.skip(lo)
+			c.decimals(v[skipped:hi], x0+sum, pow10[f.arg])
 		}
 		e.release()
 		if !ok {

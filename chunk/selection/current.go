@@ -3,7 +3,6 @@ package selection
 import (
 	"context"
 	"slices"
-	"sort"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/value"
@@ -114,8 +113,7 @@ func (s *current) unchanged(dst []chunk.Chunk, from int) (_ []chunk.Chunk, err e
 // because nobody cuts them.
 func (s *current) encode(dst []chunk.Chunk, all chunk.Columns) ([]chunk.Chunk, error) {
 	const most = 1 << 12 // samples of a chunk
-	lo := sort.Search(len(all.T), func(i int) bool { return all.T[i] >= s.mint })
-	hi := sort.Search(len(all.T), func(i int) bool { return all.T[i] > s.maxt })
+	lo, hi := chunk.Bounds(all.T, s.mint, s.maxt)
 	for lo < hi {
 		end := min(lo+most, hi)
 		c := chunkenc.NewXORChunk()

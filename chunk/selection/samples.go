@@ -46,7 +46,7 @@ func (w *Windows) parts(cols *chunk.Columns, take func(window int, part chunk.Co
 		return nil
 	}
 	for i := max(w.at(cols.T[0]), 0); i < len(w.Starts) && w.Starts[i] <= min(cols.T[len(cols.T)-1], w.End); i++ {
-		lo, hi := bounds(cols.T, w.Starts[i], w.last(i))
+		lo, hi := chunk.Bounds(cols.T, w.Starts[i], w.last(i))
 		if lo == hi {
 			continue
 		}

@@ -79,7 +79,7 @@ func (w *Windows) Add(rows []chunk.Stats, cols *chunk.Columns, c *chunk.Chunk) e
 	buckets := c.Encoding == chunk.Downsampled
 	if !buckets {
 		cols.Reset()
-		if err := c.AppendTo(cols); err != nil {
+		if err := c.AppendRange(cols, w.Starts[0], w.End); err != nil {
 			return err
 		}
 	}
@@ -95,16 +95,10 @@ func (w *Windows) Add(rows []chunk.Stats, cols *chunk.Columns, c *chunk.Chunk) e
 
 // between returns the statistics of the samples in [mint, maxt] (ms).
 func between(cols *chunk.Columns, mint, maxt int64) chunk.Stats {
-	lo, hi := bounds(cols.T, mint, maxt)
+	lo, hi := chunk.Bounds(cols.T, mint, maxt)
 	s := chunk.NoStats()
 	s.ObserveColumns(chunk.Columns{T: cols.T[lo:hi], V: cols.V[lo:hi]})
 	return s
-}
-
-// bounds returns where the times in [mint, maxt] begin and end.
-func bounds(t []int64, mint, maxt int64) (lo, hi int) {
-	lo = sort.Search(len(t), func(i int) bool { return t[i] >= mint })
-	return lo, lo + sort.Search(len(t)-lo, func(i int) bool { return t[lo+i] > maxt })
 }
 
 // from returns the windows without the time before mint, and how many windows lie before it.

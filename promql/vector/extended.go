@@ -12,11 +12,10 @@ func (w *worker) extendedRates(out []float64) {
 	u, g := &w.u, &w.p.grid
 	counter, smoothed := w.p.fn.rises(), g.ahead > 0
 	resets := w.findResets()
-	lo, hi := 0, 0
+	b := w.windows()
 	for i := range out {
 		start, end := g.at(i)-g.back, g.at(i)
-		hi = after(u.t, hi, end)
-		lo = after(u.t[:hi], lo, start)
+		lo, hi := b.lo[i], b.hi[i]
 		earlier := lo > 0 && u.t[lo-1] > start-g.behind
 		later := hi < len(u.t) && u.firstTime(hi) <= end+g.ahead
 		if out[i] = absent; lo == hi && !(earlier && later) {

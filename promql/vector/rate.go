@@ -5,15 +5,9 @@ package vector
 func (w *worker) rates(out []float64) {
 	u, g := &w.u, &w.p.grid
 	resets := w.findResets()
-	lo, hi := 0, 0
+	b := w.windows()
 	for i := range out {
-		end := g.at(i)
-		for hi < len(u.t) && u.t[hi] <= end {
-			hi++
-		}
-		for lo < hi && u.t[lo] <= end-g.back {
-			lo++
-		}
+		lo, hi, end := b.lo[i], b.hi[i], g.at(i)
 		out[i] = absent
 		if lo == hi {
 			continue

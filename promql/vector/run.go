@@ -131,9 +131,10 @@ func (w *worker) points(n int) []prom.FPoint {
 	}
 	out := w.slab[:0:n]
 	w.slab = w.slab[n:]
+	first, step := w.p.out, w.p.grid.step
 	for i, x := range w.out {
 		if !isAbsent(x) {
-			out = append(out, prom.FPoint{T: w.p.out + int64(i)*w.p.grid.step, F: x})
+			out = append(out, prom.FPoint{T: first + int64(i)*step, F: x})
 		}
 	}
 	return out

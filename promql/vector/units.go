@@ -177,13 +177,14 @@ func steady(s *chunk.Stats) bool {
 
 // addSamples decodes a chunk. Only the instant selector needs its stale markers; for other
 // functions they are removed.
-func (u *units) addSamples(f fn, c *chunk.Chunk) error {
+func (u *units) addSamples(p *plan, c *chunk.Chunk) error {
 	from := len(u.t)
 	cols := chunk.Columns{T: u.t, V: u.v}
-	err := c.AppendTo(&cols)
+	mint, maxt := p.grid.span()
+	err := c.AppendRange(&cols, mint, maxt)
 	u.t, u.v = cols.T, cols.V
 	// An XOR chunk may come from memory, where stale markers are not counted.
-	if err != nil || f == fnSelect || c.Encoding == chunk.Dense && c.Stale == 0 {
+	if err != nil || p.fn == fnSelect || c.Encoding == chunk.Dense && c.Stale == 0 {
 		return err
 	}
 	for i := from; i < len(u.v); i++ {

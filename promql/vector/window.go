@@ -2,6 +2,7 @@ package vector
 
 import (
 	"math"
+	"slices"
 
 	"github.com/prometheus/prometheus/model/value"
 
@@ -12,15 +13,42 @@ import (
 // one order and not in another.
 const huge = 1e300
 
+// bounds are the units [lo, hi) of each window.
+type bounds struct{ lo, hi []int }
+
+// windows finds the bounds. A function that uses only the last sample gets no lo.
+func (w *worker) windows() *bounds {
+	b, g := &w.bounds, &w.p.grid
+	if b.hi = g.search(b.hi, w.u.t, g.start); !w.p.fn.lasts() {
+		b.lo = g.search(b.lo, w.u.t, g.start-g.back)
+	}
+	return b
+}
+
+// search returns how many times are up to first, up to first+step, and so on. It reuses dst. Most
+// sensors keep their pace, so each count is guessed from the average pause.
+func (g *grid) search(dst []int, t []int64, first int64) []int {
+	dst = slices.Grow(dst[:0], g.n)[:g.n]
+	at, stride := 0, 0
+	if n := len(t) - 1; n > 0 {
+		stride = int(min(float64(n), float64(g.step)*float64(n)/float64(uint64(t[n]-t[0]))))
+	}
+	for i, step := 0, g.step; i < len(dst); i, first = i+1, first+step {
+		if k := at + stride; k > 0 && k+1 < len(t) && t[k-1] <= first && first < t[k+1] {
+			at = k + int(uint64(t[k]-first-1)>>63) // adds 1 if t[k] ≤ first, without a branch
+		} else {
+			at = after(t, at, first)
+		}
+		dst[i] = at
+	}
+	return dst
+}
+
 // lasts evaluates the instant selector and last_over_time.
 func (w *worker) lasts(out []float64) {
 	u, g := &w.u, &w.p.grid
-	hi := 0
-	for i := range out {
+	for i, hi := range w.windows().hi {
 		end := g.at(i)
-		for hi < len(u.t) && u.t[hi] <= end {
-			hi++
-		}
 		out[i] = absent
 		if hi > 0 && u.t[hi-1] > end-g.back && math.Float64bits(u.v[hi-1]) != value.StaleNaN {
 			out[i] = u.v[hi-1]
@@ -31,12 +59,9 @@ func (w *worker) lasts(out []float64) {
 // each calls f with the units [lo, hi) of every window, and writes the results to out. An empty
 // window has no value.
 func (w *worker) each(out []float64, f func(lo, hi int) float64) {
-	u, g := &w.u, &w.p.grid
-	lo, hi := 0, 0
+	b := w.windows()
 	for i := range out {
-		end := g.at(i)
-		hi = after(u.t, hi, end)
-		lo = after(u.t[:hi], lo, end-g.back)
+		lo, hi := b.lo[i], b.hi[i]
 		if out[i] = absent; lo < hi {
 			out[i] = f(lo, hi)
 		}
@@ -48,15 +73,14 @@ func (w *worker) kernel(out []float64) error {
 	const long = 1 << 10 // samples of a window that is worth a look at the context
 	u, g, k := &w.u, &w.p.grid, w.p.kernel
 	w.window.Reset(u.t, u.v)
-	lo, hi := 0, 0
+	b := w.windows()
 	for i := range out {
-		end := g.at(i)
-		hi = after(u.t, hi, end)
-		if lo = after(u.t[:hi], lo, end-g.back); hi-lo > long && w.ctx.Err() != nil {
+		lo, hi := b.lo[i], b.hi[i]
+		if hi-lo > long && w.ctx.Err() != nil {
 			return w.ctx.Err()
 		}
 		if out[i] = absent; hi-lo >= k.Least {
-			w.window.Move(lo, hi, end+w.p.offset)
+			w.window.Move(lo, hi, g.at(i)+w.p.offset)
 			out[i] = k.Value(&w.window)
 		}
 	}

@@ -32,6 +32,7 @@ type worker struct {
 	window  kernel.Window
 	chunks  []chunk.Chunk
 	data    []byte // data of chunks
+	bounds  bounds
 	queue   []int32
 	resets  []int32
 	prefix  []doubled // prefix sums
@@ -102,7 +103,7 @@ func (w *worker) evaluate(i int, need chunk.Need) (err error) {
 		case c.Encoding == chunk.Downsampled:
 			err = w.u.addBucket(w.p, &c.Stats)
 		case need == nil || w.cut(c.MinTime, c.MaxTime):
-			err = w.u.addSamples(w.p.fn, c)
+			err = w.u.addSamples(w.p, c)
 		case w.p.fn.rises() && c.Min < 0:
 			err = errCoarse // the increase does not limit the size of its resets
 		default:
@@ -139,7 +140,7 @@ func (w *worker) times(i int) (err error) {
 		err = w.admit()
 	}
 	for k := 0; k < len(w.chunks) && err == nil; k++ {
-		err = w.u.addSamples(fnSelect, &w.chunks[k])
+		err = w.u.addSamples(w.p, &w.chunks[k])
 	}
 	for k, t := range w.u.t {
 		if !timed && !isAbsent(w.u.v[k]) {
