@@ -222,6 +222,9 @@ func (m *Memtable) close(e *entry) {
 	e.acc, e.nacc, e.words, e.count, e.head, e.tail = 0, 0, 0, 0, 0, 0
 }
 
+// Entries returns about how many series have samples.
+func (m *Memtable) Entries() int64 { return int64(m.blocks.next.Load()) << pageBits }
+
 // Closed returns about how many chunks are closed.
 func (m *Memtable) Closed() int64 { return int64(m.closed.next.Load()) }
 

@@ -211,7 +211,7 @@ func (s *Store) reject(b *series.Batch, i int, err error) {
 // awaitRoom waits while the active memtable is too large because the flush before it still runs.
 func (s *Store) awaitRoom(ctx context.Context) error {
 	s.gate.RLock()
-	over := s.active.Bytes() >= s.o.mostBytes()
+	over := s.filled(s.active) >= overfull
 	s.gate.RUnlock()
 	if !over {
 		return nil
@@ -226,7 +226,7 @@ func (s *Store) awaitRoom(ctx context.Context) error {
 	defer stop()
 	s.viewMu.Lock()
 	defer s.viewMu.Unlock()
-	for s.tables[0].Bytes() >= s.o.mostBytes() {
+	for s.filled(s.tables[0]) >= overfull {
 		if s.stuck.Load() {
 			return fmt.Errorf("append: %w: recent samples fill the memory and cannot be written to disk", series.ErrUnavailable)
 		}

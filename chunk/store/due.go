@@ -6,11 +6,16 @@ import (
 	"time"
 
 	"github.com/zeebo/xxh3"
+
+	"github.com/minitrue/minitrue/chunk/store/view"
 )
 
 // maxLog bounds the log of one memtable. Samples that are sent again take no memory, but room in
 // the log.
 const maxLog = 1 << 30
+
+// seriesLog raises that bound for very many series: the log has their labels too.
+const seriesLog = 4 * seriesRoom
 
 // firstLeast is the smallest part of MemtableBytes and FlushAge that stagger chooses.
 const firstLeast = 0.5
@@ -30,9 +35,22 @@ func (s *Store) stagger() {
 	s.fullAt = firstLeast + (1-firstLeast)*float64(h>>11)/(1<<53)
 }
 
+const (
+	// seriesRoom is the memory for the samples of a series, in bytes. A flush writes the labels of
+	// each series, so each must bring enough samples to pay for that.
+	seriesRoom = 128
+	// overfull is how full the active memtable is when writes wait for the flush before it.
+	overfull = 1.25
+)
+
+// filled returns how full a memtable is. 1 means full.
+func (s *Store) filled(t *view.Table) float64 {
+	return float64(t.Bytes()) / float64(max(s.o.MemtableBytes, min(t.Entries()*seriesRoom, s.o.MemtableMost)))
+}
+
 // activeFull reports whether the active memtable is full. The caller holds gate.
 func (s *Store) activeFull() bool {
-	return float64(s.active.Bytes()) >= s.fullAt*float64(s.o.MemtableBytes)
+	return s.filled(s.active) >= s.fullAt
 }
 
 func (s *Store) activeOld(age time.Duration) bool {
@@ -56,7 +74,7 @@ func (s *Store) due() bool {
 	defer s.gate.RUnlock()
 	now := s.o.Now()
 	waits := s.waiting() > 0
-	must := !waits && (s.wal.Size() >= maxLog || s.idleShouldGo(now)) // also for metadata, exemplars and series without samples
+	must := !waits && (s.wal.Size() >= max(maxLog, min(s.active.Entries()*seriesLog, 4*s.o.MemtableMost)) || s.idleShouldGo(now)) // also for metadata, exemplars and series without samples
 	if s.active.Samples() == 0 {
 		s.active.Born.Store(now.UnixNano())
 		return must
@@ -122,7 +140,7 @@ func (s *Store) flushShare() float64 {
 		return 1
 	}
 	s.gate.RLock()
-	filled := float64(s.active.Bytes()) / float64(s.o.MemtableBytes)
+	filled := s.filled(s.active)
 	s.gate.RUnlock()
 	return min(1, s.o.FlushShare+(1-s.o.FlushShare)*filled/fullSpeedAt)
 }

@@ -20,6 +20,7 @@ type Options struct {
 	Compact       compact.Options
 	FS            disk.FS                // nil means disk.OS
 	MemtableBytes int64                  // size of a full memtable; 0 means 80 MiB
+	MemtableMost  int64                  // with many series a memtable may grow to this size; 0 means MemtableBytes
 	CacheBytes    int64                  // for decompressed parts of blocks; 0 means 64 MiB
 	Reserve       int64                  // bytes of disk kept for deletes on a full disk, at most 1/20 of the disk; 0 means none
 	CompactShare  float64                // share of one core for merges; 0 means 0.5
@@ -93,6 +94,3 @@ func (o Options) withDefaults() Options {
 	}
 	return o
 }
-
-// mostBytes is the size of the active memtable at which writes wait for the flush before it.
-func (o Options) mostBytes() int64 { return o.MemtableBytes + o.MemtableBytes/4 }

@@ -52,6 +52,7 @@ type flags struct {
 	downsample    []retention.Resolution
 	retentionSize int64
 	memtableSize  int64
+	memtableMost  int64       // with many series
 	shift         int         // offset of the default ports, from the number in the node's name
 	mqttTLS       *tls.Config // nil: the broker has no certificate
 	// The files of the certificate for MQTT, since the last reload. Empty: those of HTTP.
@@ -82,7 +83,7 @@ func (f *flags) register(s *pflag.FlagSet) {
 	s.StringVar(&f.Retention5m, "retention-5m", "", "how long statistics of 5 minutes are kept, such as 1y; 0 means for ever, empty that none are made")
 	s.StringVar(&f.Retention1h, "retention-1h", "", "how long statistics of an hour are kept, such as 10y; 0 means for ever, empty that none are made")
 	s.StringVar(&f.RetentionSize, "retention-size", "0", "how much room blocks may take, such as 50GB; 0 means all there is")
-	s.StringVar(&f.MemtableSize, "memtable-size", "", "how much memory recent samples take before they are written to a block (default: 80MB, or an eighth of --memory where that is less)")
+	s.StringVar(&f.MemtableSize, "memtable-size", "", "how much memory recent samples take before they are written to a block (default: 80MB, or an eighth of --memory where that is less; more with over 650,000 series)")
 	s.IntVar(&f.MaxSeries, "max-series", 0, "how many series may be active before new ones are refused; 0 means any number")
 	s.StringVar(&f.Config, "config", "", "YAML file with limits, users, rule files, and how long some sensors are kept")
 	s.StringVar(&f.WebConfig, "web.config.file", "", "TLS and users of HTTP, in the format of Prometheus's exporters")
@@ -231,7 +232,7 @@ func (f *flags) addResolution(step time.Duration, text string) error {
 
 func (f *flags) settleMemtable() (err error) {
 	if f.MemtableSize == "" {
-		f.memtableSize = min(80<<20, f.memory/8)
+		f.memtableSize, f.memtableMost = min(80<<20, f.memory/8), f.memory/12
 		return nil
 	}
 	if f.memtableSize, err = size(f.MemtableSize); err != nil {

@@ -76,7 +76,7 @@ func available() int64 {
 // holds the most ends.
 func (f *flags) limitHeap(log *slog.Logger, reg prometheus.Registerer) {
 	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(max(f.memory-2*f.memtableSize-2*f.seriesMemory, f.memory/4))
+		debug.SetMemoryLimit(max(f.memory-2*max(f.memtableSize, f.memtableMost)-2*f.seriesMemory, f.memory/4))
 	}
 	limit := debug.SetMemoryLimit(-1)
 	metrics := promauto.With(reg)

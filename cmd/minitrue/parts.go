@@ -35,6 +35,7 @@ func openStore(f *flags, log *slog.Logger, reg prometheus.Registerer) (*store.St
 	return store.Open(f.DataDir, store.Options{
 		WAL:           wal.Options{Interval: f.walInterval},
 		MemtableBytes: f.memtableSize,
+		MemtableMost:  f.memtableMost,
 		Reserve:       f.memtableSize,
 		Retention:     f.retention,
 		RetentionSize: f.retentionSize,
