@@ -3,10 +3,12 @@ package block
 import (
 	"fmt"
 	"math"
+	"runtime"
 	"sort"
 	"unsafe"
 
 	"github.com/prometheus/prometheus/model/labels"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/minitrue/minitrue/chunk"
 	"github.com/minitrue/minitrue/chunk/block/index"
@@ -23,7 +25,7 @@ type Row struct {
 
 // idsEvery is how many series ids are computed at once. The file has no ids, since hashes do not
 // compress.
-const idsEvery = 4 << 10
+const idsEvery = 256
 
 // ID returns the id of a series.
 func (b *Block) ID(ord uint32) (series.ID, error) {
@@ -49,6 +51,27 @@ func (b *Block) ID(ord uint32) (series.ID, error) {
 		return series.ID{}, err
 	}
 	return series.IDFromBytes([16]byte(d.page[16*(ord-first):])), nil
+}
+
+// IDs returns the ids of some series. It uses all processors for many of them.
+func (b *Block) IDs(ords []uint32) ([]series.ID, error) {
+	const portion = 16 * idsEvery
+	ids := make([]series.ID, len(ords))
+	fill := func(from int) (err error) {
+		for i := from; i < min(from+portion, len(ords)) && err == nil; i++ {
+			ids[i], err = b.ID(ords[i])
+		}
+		return err
+	}
+	if len(ords) <= portion {
+		return ids, fill(0)
+	}
+	var g errgroup.Group
+	g.SetLimit(runtime.GOMAXPROCS(0))
+	for from := 0; from < len(ords); from += portion {
+		g.Go(func() error { return fill(from) })
+	}
+	return ids, g.Wait()
 }
 
 // Partition returns the partition of a series.

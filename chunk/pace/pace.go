@@ -33,6 +33,9 @@ func From(mint int64) int64 {
 	return mint - most - memory
 }
 
+// Oldest returns the time of the oldest reading that may be current at mint. Times are in ms.
+func Oldest(mint int64) int64 { return max(mint, math.MinInt64+most) - most }
+
 // Tail finds out whether the last reading of a series may be current for more than 5 minutes. It
 // gets the chunks from the last one backwards. The zero value is ready.
 type Tail struct {

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -116,5 +117,53 @@ func TestReplicasAgeOutOfStep(t *testing.T) {
 			t.Errorf("node %q flushes after %v, as %q does, or at a wrong time", name, age, other)
 		}
 		old[age] = name
+	}
+}
+
+// Many series get room for several samples each, up to the most that a memtable may take.
+func TestMemtableGrowsWithItsSeries(t *testing.T) {
+	for _, row := range []struct {
+		most int64
+		full bool
+	}{{0, true}, {256 << 10, true}, {8 << 20, false}} {
+		s := open(t, t.TempDir(), Options{MemtableBytes: 64 << 10, MemtableMost: row.most})
+		defer s.Close()
+		if err := s.Append(t.Context(), wide(10_000, 1)); err != nil {
+			t.Fatal(err)
+		}
+		if s.due() != row.full {
+			t.Errorf("at most %d bytes: full is %v after one sample of each series", row.most, !row.full)
+		}
+	}
+}
+
+// Series come in the order of the blocks, even if memory has them in another one. So a query reads
+// the pages of a block from front to back.
+func TestSeriesComeInTheOrderOfBlocks(t *testing.T) {
+	s := open(t, t.TempDir(), Options{})
+	defer s.Close()
+	for round := range 3 {
+		if err := s.Flush(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		b := wide(5000-1000*round, 1)
+		for i := range b.Samples {
+			b.Samples[i].T = epoch + int64(round)
+		}
+		if err := s.Append(t.Context(), b); err != nil {
+			t.Fatal(err)
+		}
+	}
+	sel, err := s.Scan(t.Context(), epoch, epoch+2)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer sel.Close()
+	var all []labels.Labels
+	for i := range sel.Len() {
+		all = append(all, sel.Labels(i, &labels.ScratchBuilder{}))
+	}
+	if len(all) != 5000 || !slices.IsSortedFunc(all, labels.Compare) {
+		t.Errorf("%d series, want 5000 in the order of their labels", len(all))
 	}
 }

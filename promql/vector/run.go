@@ -18,7 +18,7 @@ import (
 
 const (
 	groupBytes = 256 // estimate for the labels of a group or a series
-	fewGroups  = 64  // with more groups than this, goroutines share out groups instead of series
+	fewGroups  = 64  // with more groups than this, goroutines may share out groups instead of series
 	portion    = 32  // series or groups that a goroutine takes at a time
 )
 
@@ -81,7 +81,8 @@ func (r *run) sum(ctx context.Context) (*sum, error) {
 	}
 	var err error
 	s := &sum{labels: g.labels}
-	if len(g.labels) <= fewGroups {
+	// Series in their order read each page once. That takes cells for each part of them.
+	if len(g.labels) <= max(fewGroups, len(g.of)/(mostParts()*r.p.grid.n)) {
 		s.partial, err = r.bySeries(ctx, g)
 	} else {
 		s.partial, err = r.byGroup(ctx, g)
@@ -140,10 +141,13 @@ func (w *worker) points(n int) []prom.FPoint {
 	return out
 }
 
+// mostParts returns into how many parts bySeries divides the series, at most.
+func mostParts() int { return 4 * runtime.GOMAXPROCS(0) }
+
 // bySeries divides the series among goroutines. It merges their results in the order of the series.
 func (r *run) bySeries(ctx context.Context, g *groups) (*partial, error) {
 	n := len(g.of)
-	size := max(portion, (n+4*runtime.GOMAXPROCS(0)-1)/(4*runtime.GOMAXPROCS(0)))
+	size := max(portion, (n+mostParts()-1)/mostParts())
 	parts := make([]*partial, (n+size-1)/size)
 	cells := r.p.cellMemory(len(g.labels))
 	if err := r.memory.Take(cells * int64(len(parts))); err != nil {

@@ -1,6 +1,10 @@
 package index
 
-import "fmt"
+import (
+	"encoding/binary"
+	"fmt"
+	"math/bits"
+)
 
 // marked returns the mark of a series: the first row of the marked series at or before it, and the
 // bytes of sec from this series to the next marked one. place is the offset of the section's field
@@ -51,6 +55,18 @@ func (x *Index) set(ord uint32) []byte {
 			return nil
 		}
 		end := 0
+		for ; n > 0 && end+8 <= len(b); end += 8 { // the last byte of a varint has no top bit
+			lasts := ^binary.LittleEndian.Uint64(b[end:]) & 0x8080808080808080
+			k := uint32(bits.OnesCount64(lasts))
+			if k >= n {
+				for ; n > 1; n-- {
+					lasts &= lasts - 1
+				}
+				end, n = end+bits.TrailingZeros64(lasts)/8+1, 0
+				break
+			}
+			n -= k
+		}
 		for ; n > 0 && end < len(b); end++ {
 			if b[end] < 0x80 {
 				n--

@@ -43,11 +43,7 @@ func (v *View) Find(ctx context.Context, mint, maxt int64, ms []*labels.Matcher)
 
 func (v *View) look(ctx context.Context, mint, maxt int64, ms []*labels.Matcher) ([]Series, error) {
 	only := Limit(ctx)
-	var hits []Series
-	if v.inMemory(mint, maxt) {
-		hits = v.FindInMemory(only, ms)
-	}
-	var byID map[series.ID]int // made only if there is a second source
+	var f found
 	for _, b := range v.Blocks {
 		if err := ctx.Err(); err != nil {
 			return nil, err
@@ -59,35 +55,18 @@ func (v *View) look(ctx context.Context, mint, maxt int64, ms []*labels.Matcher)
 		if err == nil && only != nil {
 			ords, err = b.Within(ords, only)
 		}
+		if err == nil {
+			err = f.addBlock(b, ords, 0)
+		}
 		if err != nil {
 			return nil, err
 		}
-		if byID == nil && len(hits) > 0 && len(ords) > 0 {
-			byID = make(map[series.ID]int, max(len(hits), len(ords)))
-			for i := range hits {
-				byID[hits[i].ID] = i
-			}
-		}
-		hits = slices.Grow(hits, len(ords))
-		parts := make([]Part, len(ords)) // the first part of each series, in one allocation
-		for k, ord := range ords {
-			id, err := b.ID(ord)
-			if err != nil {
-				return nil, err
-			}
-			if i, ok := byID[id]; ok {
-				hits[i].Parts = append(hits[i].Parts, Part{b, ord})
-				continue
-			}
-			if byID != nil {
-				byID[id] = len(hits)
-			}
-			parts[k] = Part{b, ord}
-			hits = append(hits, Series{ID: id, Parts: parts[k : k+1 : k+1]})
-		}
 	}
-	v.Classify(hits, mint)
-	return hits, nil
+	if v.inMemory(mint, maxt) {
+		f.addMemory(v.FindInMemory(only, ms))
+	}
+	v.Classify(f.hits, mint)
+	return f.hits, nil
 }
 
 // Limit returns the partitions that ctx limits a reader to, or nil for all.
@@ -101,29 +80,19 @@ func Limit(ctx context.Context) *shard.Set {
 
 // FindInMemory returns the selected series with samples in a memtable. If only is not nil, it
 // limits them to some partitions.
-func (v *View) FindInMemory(only *shard.Set, ms []*labels.Matcher) (hits []Series) {
-	var seen map[series.ID]bool // made only if there is a second registry
-	for i, r := range v.Registries {
-		if i == 1 {
-			seen = make(map[series.ID]bool, len(hits))
-			for j := range hits {
-				seen[hits[j].ID] = true
-			}
-		}
+func (v *View) FindInMemory(only *shard.Set, ms []*labels.Matcher) []Series {
+	var f found
+	for _, r := range v.Registries {
 		refs := r.SelectWithin(only, ms...)
-		hits = slices.Grow(hits, len(refs))
+		hits := make([]Series, 0, len(refs))
 		for _, ref := range refs {
-			id := r.ID(ref)
-			if seen[id] || !slices.ContainsFunc(v.Tables, func(t *Table) bool { return t.Registry == r && t.Has(ref) }) {
-				continue
+			if slices.ContainsFunc(v.Tables, func(t *Table) bool { return t.Registry == r && t.Has(ref) }) {
+				hits = append(hits, Series{ID: r.ID(ref), Registry: r, Ref: ref})
 			}
-			if seen != nil {
-				seen[id] = true
-			}
-			hits = append(hits, Series{ID: id, Registry: r, Ref: ref})
 		}
+		f.addMemory(hits)
 	}
-	return hits
+	return f.hits
 }
 
 func (v *View) inMemory(mint, maxt int64) bool {

@@ -10,61 +10,31 @@ import (
 	"github.com/minitrue/minitrue/chunk"
 	"github.com/minitrue/minitrue/chunk/block"
 	"github.com/minitrue/minitrue/chunk/pace"
-	"github.com/minitrue/minitrue/chunk/series"
 )
 
 // addSeldom adds the selected series that report seldom and may have a current reading from before
 // mint (ms). hits are the series that [View.Find] has found in [mint, maxt].
 func (v *View) addSeldom(ctx context.Context, hits []Series, mint, maxt int64, ms []*labels.Matcher) ([]Series, error) {
 	from := pace.From(mint)
-	var known map[series.ID]int // by series, its index in more
-	var more []Series
-	if !v.inMemory(mint, maxt) && v.inMemory(from, mint) {
-		more = v.FindInMemory(Limit(ctx), ms)
-		known = make(map[series.ID]int, len(more))
-		for i := range more {
-			known[more[i].ID] = i
-		}
-	}
+	f := found{hits: hits}
 	for _, b := range v.Blocks {
-		if !before(b, from, mint) {
+		if !before(b, pace.Oldest(mint), mint) {
 			continue
 		}
 		ords, err := v.seldomIn(ctx, b, ms)
+		if err == nil {
+			err = f.addBlock(b, ords, len(hits))
+		}
 		if err != nil {
 			v.Recovered(err)
 			return nil, err
 		}
-		if len(ords) > 0 && known == nil {
-			known = map[series.ID]int{}
-		}
-		for _, ord := range ords {
-			id, err := b.ID(ord)
-			if err != nil {
-				v.Recovered(err)
-				return nil, err
-			}
-			i, ok := known[id]
-			if !ok {
-				i = len(more)
-				known[id] = i
-				more = append(more, Series{ID: id})
-			}
-			more[i].Parts = append(more[i].Parts, Part{b, ord})
-		}
 	}
-	if len(more) == 0 {
-		return hits, nil
+	if !v.inMemory(mint, maxt) && v.inMemory(from, mint) {
+		f.addMemory(v.FindInMemory(Limit(ctx), ms))
 	}
-	for i := range hits {
-		if k, ok := known[hits[i].ID]; ok {
-			more[k].ID = series.ID{}
-		}
-	}
-	more = slices.DeleteFunc(more, func(h Series) bool { return h.ID == series.ID{} })
-	hits = append(hits, more...)
-	v.Classify(hits, from)
-	return hits, nil
+	v.Classify(f.hits, from)
+	return f.hits, nil
 }
 
 // seldomIn returns the selected series of a block that may report seldom. A delete changes the
