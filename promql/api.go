@@ -130,19 +130,18 @@ type API struct {
 	zip     func(http.Handler) http.HandlerFunc // compresses answers
 	metrics *metrics
 
-	encoders *encoders
+	encoders encoders
 }
 
 // NewAPI returns an API. Close releases its engine.
 func NewAPI(o Options) *API {
 	o = o.withDefaults()
 	a := &API{
-		o:        o,
-		engine:   o.Engine,
-		parser:   parser.NewParser(parser.Options{EnableExperimentalFunctions: o.Experimental}),
-		lookups:  newSlots(o.Concurrency),
-		metrics:  newMetrics(o.Registerer),
-		encoders: newEncoders(),
+		o:       o,
+		engine:  o.Engine,
+		parser:  parser.NewParser(parser.Options{EnableExperimentalFunctions: o.Experimental}),
+		lookups: newSlots(o.Concurrency),
+		metrics: newMetrics(o.Registerer),
 	}
 	// Fails only for unknown levels.
 	a.zip, _ = gzhttp.NewWrapper(gzhttp.CompressionLevel(gzip.BestSpeed))

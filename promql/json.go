@@ -1,7 +1,6 @@
 package promql
 
 import (
-	"bytes"
 	"encoding/json"
 	"io"
 	"math"
@@ -11,8 +10,6 @@ import (
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
-
-	"github.com/minitrue/minitrue/chunk/cache"
 )
 
 const flushSize = 64 << 10 // bytes that an encoder buffers before it writes
@@ -23,31 +20,17 @@ type encoder struct {
 	buf    []byte
 	w      io.Writer
 	err    error
-	begun  bool // a part was written
-	texts  *cache.Table[labelsText]
+	begun  bool        // a part was written
 	stamps [1024]stamp // by the index of a point in its series
 }
 
 // encoders reuses encoders and their buffers.
-type encoders struct {
-	pool  sync.Pool
-	texts *cache.Table[labelsText] // by the hash of the labels
-}
-
-// labelsText is the cached JSON of labels that appear in many answers.
-type labelsText struct {
-	labels labels.Labels
-	text   []byte
-}
-
-const hotTexts = 1 << 20 // limit for this cache in bytes, including labels
-
-func newEncoders() *encoders { return &encoders{texts: cache.New[labelsText](12, hotTexts)} }
+type encoders struct{ pool sync.Pool }
 
 func (p *encoders) get(w io.Writer) *encoder {
 	e, ok := p.pool.Get().(*encoder)
 	if !ok {
-		e = &encoder{texts: p.texts, buf: make([]byte, 0, flushSize+8<<10)}
+		e = &encoder{buf: make([]byte, 0, flushSize+8<<10)}
 	}
 	e.buf, e.w, e.err, e.begun = e.buf[:0], w, nil, false
 	return e
@@ -190,21 +173,6 @@ func appendDecimal(b []byte, f float64) ([]byte, bool) {
 
 func appendQuoted(b []byte, f float64) []byte {
 	return append(appendFloat(append(b, '"'), f), '"')
-}
-
-// labels writes labels from the cache, or adds them to it.
-func (e *encoder) labels(ls labels.Labels) {
-	key := ls.Hash()
-	if x, ok := e.texts.Get(key); ok && labels.Equal(x.labels, ls) {
-		e.buf = append(e.buf, x.text...)
-		return
-	}
-	from := len(e.buf)
-	e.buf = appendLabels(e.buf, ls)
-	if e.texts.Admit(key) {
-		x := labelsText{ls.Copy(), bytes.Clone(e.buf[from:])}
-		e.texts.Put(key, x, int64(ls.ByteSize())+int64(len(x.text)))
-	}
 }
 
 func appendLabels(b []byte, ls labels.Labels) []byte {

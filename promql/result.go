@@ -57,7 +57,7 @@ func (e *encoder) vector(v prom.Vector) {
 			e.raw(",")
 		}
 		e.raw(`{"metric":`)
-		e.labels(s.Metric)
+		e.buf = appendLabels(e.buf, s.Metric)
 		if s.H == nil {
 			e.buf = append(appendQuoted(append(e.buf, at...), s.F), ']')
 			e.spill()
@@ -81,7 +81,7 @@ func (e *encoder) matrix(m prom.Matrix) {
 			e.raw(",")
 		}
 		e.raw(`{"metric":`)
-		e.labels(s.Metric)
+		e.buf = appendLabels(e.buf, s.Metric)
 		e.floats(s.Floats)
 		open := `,"histograms":[`
 		for _, p := range s.Histograms {
