@@ -56,6 +56,16 @@ func (t *Tail) Done() bool { return t.long || t.samples >= brisk }
 // Seldom reports whether the last reading may be current for more than 5 minutes.
 func (t *Tail) Seldom() bool { return t.long || t.samples < brisk }
 
+// Brisk reports whether all pauses in and between some chunks are so short that [Hold] repeats
+// nothing.
+func Brisk(cs []chunk.Chunk) bool {
+	var t Tail
+	for i := len(cs) - 1; i >= 0 && !t.long; i-- {
+		t.Prepend(&cs[i])
+	}
+	return !t.long
+}
+
 // Gap reports whether a reader of [mint, maxt] (ms) may miss readings that are still current. That
 // takes 5 minutes without a sample. The chunks are in time order. A reader does not look into a
 // chunk without data, so a gap in there may go unnoticed.

@@ -31,7 +31,7 @@ func Current(ctx context.Context, s Scanner, mint, maxt int64, ms ...*labels.Mat
 type gapped interface {
 	// OnGap sets a function that changes the chunks dst[from:] of each series with a gap. They come
 	// with data.
-	OnGap(change func(dst []chunk.Chunk, from int) ([]chunk.Chunk, error))
+	OnGap(change func(dst []chunk.Chunk, from int, need chunk.Need) ([]chunk.Chunk, error))
 }
 
 // Timed is the result of [Current] under [pace.WithTimes].
@@ -64,7 +64,7 @@ func (s *current) Read(dst []chunk.Chunk, buf *[]byte, i int, need chunk.Need) (
 			return nil, false, err
 		}
 	}
-	dst, err = s.hold(dst, from)
+	dst, err = s.hold(dst, from, need)
 	return dst, true, err
 }
 
@@ -77,17 +77,17 @@ func (s *current) changes(cs []chunk.Chunk) bool {
 func isHistogram(c chunk.Chunk) bool { return c.Encoding.IsHistogram() }
 
 // hold repeats the readings in the chunks dst[from:].
-func (s *current) hold(dst []chunk.Chunk, from int) ([]chunk.Chunk, error) {
-	held := pace.Gap(dst[from:], s.mint, s.maxt) && !slices.ContainsFunc(dst[from:], isHistogram)
+func (s *current) hold(dst []chunk.Chunk, from int, need chunk.Need) ([]chunk.Chunk, error) {
+	held := !pace.Brisk(dst[from:]) && pace.Gap(dst[from:], s.mint, s.maxt) && !slices.ContainsFunc(dst[from:], isHistogram)
 	if !held && !s.times {
-		return s.unchanged(dst, from)
+		return s.unchanged(dst, from, need)
 	}
 	readings, err := s.readings(dst[from:])
 	if err != nil {
 		return nil, err
 	}
 	if !s.times && !pace.Holds(&readings, s.mint) {
-		return s.unchanged(dst, from)
+		return s.unchanged(dst, from, need)
 	}
 	if held {
 		all := readings
@@ -98,12 +98,12 @@ func (s *current) hold(dst []chunk.Chunk, from int) ([]chunk.Chunk, error) {
 }
 
 // unchanged removes the history from the chunks dst[from:]. Chunks from memory came with data in
-// the place of statistics, so they get these too.
-func (s *current) unchanged(dst []chunk.Chunk, from int) (_ []chunk.Chunk, err error) {
+// the place of statistics, so they get these if the reader asked for them.
+func (s *current) unchanged(dst []chunk.Chunk, from int, need chunk.Need) (_ []chunk.Chunk, err error) {
 	own := slices.DeleteFunc(dst[from:], func(c chunk.Chunk) bool { return c.MaxTime < s.mint })
 	for i := 0; i < len(own) && err == nil; i++ {
-		if own[i].Encoding == chunk.XOR {
-			own[i].Stats, err = own[i].Measure()
+		if c := &own[i]; c.Encoding == chunk.XOR && need != nil && !need(c.MinTime, c.MaxTime) {
+			c.Stats, err = c.Measure()
 		}
 	}
 	return dst[:from+len(own)], err

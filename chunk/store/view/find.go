@@ -41,9 +41,20 @@ func (v *View) Find(ctx context.Context, mint, maxt int64, ms []*labels.Matcher)
 	return hits, err
 }
 
+// fewSeries is how many series keep the order of their arrival, as in Prometheus's head. That order
+// decides between equal series in topk. More series take the order of the blocks.
+const fewSeries = 256
+
 func (v *View) look(ctx context.Context, mint, maxt int64, ms []*labels.Matcher) ([]Series, error) {
 	only := Limit(ctx)
 	var f found
+	var recent []Series
+	if v.inMemory(mint, maxt) {
+		recent = v.FindInMemory(only, ms)
+	}
+	if len(recent) <= fewSeries {
+		f.hits, recent = recent, nil
+	}
 	for _, b := range v.Blocks {
 		if err := ctx.Err(); err != nil {
 			return nil, err
@@ -62,9 +73,7 @@ func (v *View) look(ctx context.Context, mint, maxt int64, ms []*labels.Matcher)
 			return nil, err
 		}
 	}
-	if v.inMemory(mint, maxt) {
-		f.addMemory(v.FindInMemory(only, ms))
-	}
+	f.addMemory(recent)
 	v.Classify(f.hits, mint)
 	return f.hits, nil
 }

@@ -9,8 +9,8 @@ import (
 )
 
 // found collects the series of several places. Each keeps the position where it was first found.
-// Blocks come first and are sorted alike. So a reader that takes the series in order needs each
-// page only for a moment, and a small cache suffices.
+// All blocks are sorted alike. If they come first, a reader that takes the series in order needs
+// each page only for a moment, and a small cache suffices.
 type found struct {
 	hits []Series
 	next int // the likely position of the next series: most blocks have the same ones

@@ -18,8 +18,8 @@ type scan struct {
 	v          *View
 	hits       []Series
 	mint, maxt int64
-	older      bool                                                     // see pace.WithOlder
-	onGap      func(dst []chunk.Chunk, from int) ([]chunk.Chunk, error) // may be nil
+	older      bool                                                                      // see pace.WithOlder
+	onGap      func(dst []chunk.Chunk, from int, need chunk.Need) ([]chunk.Chunk, error) // may be nil
 }
 
 // Select returns the series that the matchers select and that may have samples in [mint, maxt] (ms,
@@ -71,7 +71,7 @@ func (s *scan) Chunks(dst []chunk.Chunk, buf *[]byte, i int, need chunk.Need) ([
 	if err != nil || !s.older || !pace.Gap(dst[from:], s.mint, s.maxt) {
 		return dst, err
 	}
-	return s.gapped(dst[:from], buf, i)
+	return s.gapped(dst[:from], buf, i, need)
 }
 
 // Joined implements [selection.Joiner].
@@ -88,12 +88,12 @@ func (s *scan) Joined(dst []chunk.Chunk, buf *[]byte, i int, w *selection.Window
 
 // OnGap sets a function that changes the chunks dst[from:] of each series with a gap, before Chunks
 // returns them.
-func (s *scan) OnGap(change func(dst []chunk.Chunk, from int) ([]chunk.Chunk, error)) {
+func (s *scan) OnGap(change func(dst []chunk.Chunk, from int, need chunk.Need) ([]chunk.Chunk, error)) {
 	s.onGap = change
 }
 
 // gapped appends the chunks of a series with a gap, and its history. They have data.
-func (s *scan) gapped(dst []chunk.Chunk, buf *[]byte, i int) ([]chunk.Chunk, error) {
+func (s *scan) gapped(dst []chunk.Chunk, buf *[]byte, i int, need chunk.Need) ([]chunk.Chunk, error) {
 	from := len(dst)
 	h, since, err := s.v.withHistory(&s.hits[i], s.mint)
 	if err != nil {
@@ -103,7 +103,7 @@ func (s *scan) gapped(dst []chunk.Chunk, buf *[]byte, i int) ([]chunk.Chunk, err
 	if dst, err = s.v.Disjoint(dst, buf, h, since, s.maxt, nil); err != nil || s.onGap == nil {
 		return dst, err
 	}
-	return s.onGap(dst, from)
+	return s.onGap(dst, from, need)
 }
 
 // Disjoint is chunks with overlapping chunks merged.

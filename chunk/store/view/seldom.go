@@ -70,8 +70,7 @@ func (v *View) withHistory(h *Series, mint int64) (_ *Series, since int64, _ err
 	if err != nil {
 		return nil, 0, err
 	}
-	var b labels.ScratchBuilder
-	ls := v.Labels(h, &b)
+	var ls labels.Labels
 	for _, older := range v.older(from, mint) {
 		end, samples := older.Meta().MaxTime, uint64(0)
 		for i := range cs {
@@ -88,6 +87,9 @@ func (v *View) withHistory(h *Series, mint int64) (_ *Series, since int64, _ err
 		}
 		if slices.ContainsFunc(own.Parts, func(p Part) bool { return p.Block == older }) {
 			continue
+		}
+		if ls.IsEmpty() {
+			ls = v.Labels(h, &labels.ScratchBuilder{})
 		}
 		ord, ok, err := older.Find(ls)
 		if err != nil {
