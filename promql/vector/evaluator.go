@@ -45,6 +45,7 @@ func (e *evaluator) direct(ctx context.Context, p *plan, b *pointBudget) (*answe
 // scan starts the evaluation of a plan. The caller must close the selection.
 func (e *evaluator) scan(ctx context.Context, p *plan, b *pointBudget) (*run, error) {
 	mint, maxt := p.grid.span()
+	mint, maxt = mint-p.margin.before, maxt+p.margin.after
 	var sel selection.Selection
 	var err error
 	if p.times {

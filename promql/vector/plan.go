@@ -59,6 +59,7 @@ func (f fn) counts() bool { return f.ends() || f == fnAvg || f == fnCount }
 type plan struct {
 	expr     parser.Expr
 	grid     grid
+	margin   margin
 	out      int64 // time of the first point; the others follow at intervals of grid.step
 	fn       fn
 	name     string               // of the function; "" for a selector
@@ -96,10 +97,15 @@ func (p *plan) resolution() int64 {
 	return min(p.grid.step, p.grid.back)
 }
 
+// margin is how much longer (ms) the range of a subquery is than its steps. The engine selects
+// series in all of it. That decides which blocks take part, and so the order of the series.
+type margin struct{ before, after int64 }
+
 // steps are the times at which a statement is evaluated.
 type steps struct {
 	start, step int64 // ms
 	n           int
+	margin      margin
 	lookback    time.Duration
 	ranks       bool            // also plan topk and bottomk
 	current     bool            // selectors see readings while they are current
@@ -122,7 +128,7 @@ func stepsOf(s *parser.EvalStmt) (steps, bool) {
 // planOf plans an expression. ok is false when this package does not know the expression. A fixed
 // expression has the same value at all steps, so it gets a single one.
 func (st steps) planOf(e parser.Expr, fixed bool) (p *plan, ok bool) {
-	p = &plan{expr: e, out: st.start, grid: grid{start: st.start, step: st.step, n: st.n}}
+	p = &plan{expr: e, out: st.start, margin: st.margin, grid: grid{start: st.start, step: st.step, n: st.n}}
 	e = unwrap(e)
 	if a, isAgg := e.(*parser.AggregateExpr); isAgg {
 		switch a.Op {

@@ -107,7 +107,7 @@ func (t *tree) reserve(ctx context.Context, points int) error {
 // invariant evaluates an expression once, and repeats its points.
 func (t *tree) invariant(ctx context.Context, st steps, e *parser.StepInvariantExpr) (*answer, error) {
 	once := st
-	once.n = 1
+	once.n, once.margin = 1, margin{}
 	a, err := t.evaluate(ctx, once, e.Expr, true)
 	if err == nil {
 		err = t.reserve(ctx, len(a.matrix)*(st.n-1))
@@ -130,6 +130,8 @@ func (t *tree) subquery(ctx context.Context, st steps, p *plan) (*answer, error)
 	if inner.n = int((maxt-inner.start)/inner.step) + 1; inner.n < 2 || inner.n > mostSteps {
 		return nil, errUnfit
 	}
+	inner.margin.before += inner.start - mint + 1
+	inner.margin.after += (maxt - inner.start) % inner.step
 	in, err := t.evaluate(ctx, inner, p.subquery.Expr, false)
 	if err != nil {
 		return nil, err
