@@ -2,6 +2,7 @@ package compare
 
 import (
 	"context"
+	"math"
 	"slices"
 	"time"
 
@@ -47,7 +48,7 @@ func dashboards(ctx context.Context, b *benchmark) error {
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	b.record(report.Figure{ID: "dashboards.rate", Name: "samples a second beside the users", Unit: report.Count, More: true}, beside)
+	b.record(report.Figure{ID: "dashboards.rate", Name: "samples a second beside the users", Unit: report.Count, More: true}, math.Round(beside))
 	b.record(report.Figure{ID: "dashboards.ingest", Name: "the same over the speed without users", Unit: report.Times, More: true, Goal: &report.Goal{Limit: 0.9}}, beside/alone)
 	return nil
 }

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	askings      = 5   // of each expression; their times are averaged
+	askings      = 5   // of each expression; the median counts
 	mostCompared = 400 // series; larger answers are not kept to be compared
 )
 
@@ -64,15 +64,14 @@ func (b *benchmark) askLanguage(ctx context.Context, series int, where string, e
 		if err == nil && series <= mostCompared {
 			err = b.keep(figure.Name, body)
 		}
-		var sum, took time.Duration
+		took := make([]time.Duration, askings)
 		for i := 0; i < askings && err == nil; i++ {
-			took, err = client.Time(ctx, newQuestion(r, text, end, span))
-			sum += took
+			took[i], err = client.Time(ctx, newQuestion(r, text, end, span))
 		}
 		if err != nil {
 			return err
 		}
-		b.record(figure, sum.Seconds()*1000/askings)
+		b.record(figure, bench.Summarize(took).Median)
 	}
 	return nil
 }
