@@ -35,7 +35,7 @@ func (c *Chunk) AppendRange(dst *Columns, mint, maxt int64) error {
 	var err error
 	switch c.Encoding {
 	case XOR:
-		err = appendXOR(dst, c.Data)
+		err = c.appendFront(dst, maxt)
 	case Dense:
 		err = c.appendDense(dst, mint, maxt)
 	case Downsampled:

@@ -24,12 +24,26 @@ type xorReader struct {
 // words around them.
 const xorReach = 32
 
-// appendXOR decodes an XOR chunk.
-func appendXOR(dst *Columns, data []byte) error {
+// appendFront decodes an XOR chunk at least up to maxt (ms). It guesses the number of samples from
+// the average pause, and starts again if that was too few.
+func (c *Chunk) appendFront(dst *Columns, maxt int64) error {
+	if from := len(dst.T); c.MinTime <= maxt && maxt < c.MaxTime {
+		part := float64(uint64(maxt-c.MinTime)) / float64(uint64(c.MaxTime-c.MinTime))
+		err := appendXOR(dst, c.Data, int(part*float64(uint16(c.Samples)))+8)
+		if err != nil || len(dst.T) > from && dst.T[len(dst.T)-1] >= maxt {
+			return err
+		}
+		dst.T, dst.V = dst.T[:from], dst.V[:from]
+	}
+	return appendXOR(dst, c.Data, math.MaxInt)
+}
+
+// appendXOR decodes at most so many samples of an XOR chunk.
+func appendXOR(dst *Columns, data []byte, most int) error {
 	if len(data) < 2 {
 		return errShort
 	}
-	n := int(binary.BigEndian.Uint16(data))
+	n := min(int(binary.BigEndian.Uint16(data)), most)
 	if n > 4*len(data) { // a sample takes at least two bits
 		return errShort
 	}

@@ -161,8 +161,8 @@ func set(n *parser.BinaryExpr) Func {
 	}
 }
 
-// filter keeps the points at which a series of the same group among others is present, or those at
-// which none is.
+// filter keeps a point if its group has a point among others at that time. If present is false, it
+// keeps the remaining points instead.
 func (e *Eval) filter(m, others prom.Matrix, g *grouping, present bool) (prom.Matrix, error) {
 	var sets [][]uint64 // by group, a bit for each step
 	for _, s := range others {

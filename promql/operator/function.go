@@ -120,7 +120,7 @@ var dates = map[string]func(time.Time) int{
 	"days_in_month": func(t time.Time) int { return time.Date(t.Year(), t.Month()+1, 0, 0, 0, 0, 0, time.UTC).Day() },
 }
 
-// sorting only warns, because series of several steps have no order. The engine sorts a single step.
+// sorting only warns: series of several steps have no order. The engine sorts a single step.
 func sorting(c *parser.Call) Func {
 	return func(e *Eval, in []prom.Matrix) (prom.Matrix, error) {
 		if e.Steps == 1 {

@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/prometheus/schema"
 )
 
-// grouping numbers the groups of series that agree in some labels, in the order of their appearance.
+// grouping numbers the groups of series that agree in some labels. The first group gets 0.
 type grouping struct {
 	names []string // sorted
 	by    bool     // they agree in these labels, and not in all others
@@ -92,12 +92,19 @@ func labelReplace(c *parser.Call) Func {
 	if err != nil {
 		return nil
 	}
+	matches := map[string][]int{} // many series have the same source
 	return setLabel(name, func(ls labels.Labels) string {
 		from := ls.Get(source)
-		if match := re.FindStringSubmatchIndex(from); match != nil {
-			return string(re.ExpandString(nil, template, from, match))
+		match, known := matches[from]
+		if !known {
+			if match = re.FindStringSubmatchIndex(from); len(matches) < 64 {
+				matches[from] = match
+			}
 		}
-		return ls.Get(name)
+		if match == nil {
+			return ls.Get(name)
+		}
+		return string(re.ExpandString(nil, template, from, match))
 	})
 }
 
