@@ -48,6 +48,9 @@ type Block struct {
 
 var serials atomic.Uint64
 
+// number returns a key for series i that is unique in this process.
+func (b *Block) number(i uint32) uint64 { return b.serial<<32 | uint64(i) }
+
 // Open opens the block in a folder. It verifies the index and the Parquet footers, but not the
 // chunks. If the index is damaged or missing, Open makes a new one. Any other damage is a
 // [*CorruptError].

@@ -80,7 +80,7 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-// A query gets the chunks that overlap its range, for a series with few chunks and
+// A query gets the chunks that overlap its range, for a series with few chunks (cached rows) and
 // for one with many.
 func TestChunksWindow(t *testing.T) {
 	for _, n := range []int64{fewRows, 30} {
@@ -95,6 +95,9 @@ func TestChunksWindow(t *testing.T) {
 			for _, width := range []int64{0, 5, 90, 500, 5000} {
 				checkWindow(t, b, cs, mint, mint+width)
 			}
+		}
+		if _, hot := b.cache.rows.Get(b.number(0)); hot != (n == fewRows) {
+			t.Errorf("the rows of %d chunks are hot: %v", n, hot)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/klauspost/compress/zstd"
+	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/minitrue/minitrue/chunk/block/parquet"
 	"github.com/minitrue/minitrue/chunk/cache"
@@ -17,7 +18,9 @@ type Cache struct {
 	age   atomic.Uint32
 	zstd  *zstd.Decoder // safe for concurrent use
 
+	labels   *cache.Table[labels.Labels] // by the block's number of the series
 	postings *cache.Table[postings]
+	rows     *cache.Table[[]Row] // like labels
 
 	mu    sync.Mutex // guards what follows, and the sizes of slots
 	ring  []*slot
@@ -26,8 +29,10 @@ type Cache struct {
 }
 
 const (
-	defaultCache  = 64 << 20 // default size of a cache
-	postingsBytes = 1 << 20  // for the results of matchers, in addition to the limit
+	defaultCache = 64 << 20 // default size of a cache
+	hotLabels    = 1 << 20  // bytes of labels, in addition to the limit
+	hotPostings  = 1 << 20  // the same for the results of matchers
+	hotRows      = 1 << 20  // the same for rows
 )
 
 // NewCache returns a cache of at most that many bytes; 0 means 64 MiB.
@@ -39,7 +44,7 @@ func NewCache(bytes int64) *Cache {
 	if err != nil {
 		panic(err) // the options are constants
 	}
-	return &Cache{limit: bytes, zstd: d, postings: cache.New[postings](8, postingsBytes)}
+	return &Cache{limit: bytes, zstd: d, labels: cache.New[labels.Labels](12, hotLabels), postings: cache.New[postings](8, hotPostings), rows: cache.New[[]Row](12, hotRows)}
 }
 
 // Age makes blocks verify mapped pages again before they trust them. Call it about once a second.

@@ -5,6 +5,7 @@ import (
 	"math"
 	"runtime"
 	"sort"
+	"unsafe"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"golang.org/x/sync/errgroup"
@@ -89,6 +90,10 @@ func (b *Block) Partition(ord uint32) (uint16, error) {
 // Labels returns a copy of the labels of a series. It returns no labels if there is no such series,
 // or if the index is damaged; see [Block.Err]. It uses sb as scratch memory.
 func (b *Block) Labels(ord uint32, sb *labels.ScratchBuilder) labels.Labels {
+	key := b.number(ord)
+	if ls, ok := b.cache.labels.Get(key); ok && b.Err() == nil {
+		return ls
+	}
 	sb.Reset()
 	sb.SetUnsafeAdd(true) // the values are in the map, and sb.Labels copies them
 	if err := b.index.Each(ord, func(name int, value []byte) { sb.Add(b.index.Names[name], index.Text(value)) }); err != nil || b.Err() != nil {
@@ -96,6 +101,9 @@ func (b *Block) Labels(ord uint32, sb *labels.ScratchBuilder) labels.Labels {
 	}
 	ls := sb.Labels()
 	sb.Reset()
+	if b.cache.labels.Admit(key) {
+		b.cache.labels.Put(key, ls, int64(ls.ByteSize()))
+	}
 	return ls
 }
 
@@ -113,14 +121,40 @@ func (b *Block) AppendValues(dst []byte, ord uint32, names ...string) []byte {
 	return dst
 }
 
-// fewRows is how many rows of a series are read without a search.
-const fewRows = 8
+const (
+	fewRows = 8 // a series with at most that many rows is cached whole
+	rowSize = int64(unsafe.Sizeof(Row{}))
+)
 
 // Chunks appends the rows of a series that overlap [mint, maxt], in time order.
 func (b *Block) Chunks(dst []Row, ord uint32, mint, maxt int64) ([]Row, error) {
-	from, to := b.index.RowsOf(ord)
-	err := b.Err()
-	if err == nil && to-from > fewRows {
+	key := b.number(ord)
+	rows, hot := b.cache.rows.Get(key)
+	if !hot {
+		from, to := b.index.RowsOf(ord)
+		if err := b.Err(); err != nil {
+			return dst, err
+		}
+		if to-from > fewRows || !b.cache.rows.Admit(key) {
+			return b.appendRows(dst, from, to, mint, maxt)
+		}
+		var err error
+		if rows, err = b.appendRows(nil, from, to, math.MinInt64, math.MaxInt64); err != nil {
+			return dst, err
+		}
+		b.cache.rows.Put(key, rows, int64(len(rows))*rowSize)
+	}
+	for _, r := range rows {
+		if r.MinTime <= maxt && r.MaxTime >= mint {
+			dst = append(dst, r)
+		}
+	}
+	return dst, b.Err()
+}
+
+// appendRows appends those of the rows [from, to) that overlap [mint, maxt].
+func (b *Block) appendRows(dst []Row, from, to uint32, mint, maxt int64) (_ []Row, err error) {
+	if to-from > fewRows {
 		from, err = b.since(from, to, mint)
 	}
 	var g group

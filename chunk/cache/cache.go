@@ -1,5 +1,5 @@
 // Package cache keeps small things in memory that dashboards and rules read every few seconds:
-// the series that some matchers select.
+// rows of chunks, labels, and lists of series.
 //
 // A Table has a fixed number of slots and needs no lock. A key has one slot, and a new value
 // replaces the old one there. A scan over many series must not evict popular entries, so a value is
