@@ -71,7 +71,7 @@ func (s *scan) Chunks(dst []chunk.Chunk, buf *[]byte, i int, need chunk.Need) ([
 	if err != nil || !s.older || !pace.Gap(dst[from:], s.mint, s.maxt) {
 		return dst, err
 	}
-	return s.gapped(dst[:from], buf, i, need)
+	return s.gapped(dst, from, buf, i, need)
 }
 
 // Joined implements [selection.Joiner].
@@ -92,15 +92,20 @@ func (s *scan) OnGap(change func(dst []chunk.Chunk, from int, need chunk.Need) (
 	s.onGap = change
 }
 
-// gapped appends the chunks of a series with a gap, and its history. They have data.
-func (s *scan) gapped(dst []chunk.Chunk, buf *[]byte, i int, need chunk.Need) ([]chunk.Chunk, error) {
-	from := len(dst)
+// gapped adds the history to the chunks dst[from:] of a series with a gap. All then have data.
+func (s *scan) gapped(dst []chunk.Chunk, from int, buf *[]byte, i int, need chunk.Need) ([]chunk.Chunk, error) {
 	h, since, err := s.v.withHistory(&s.hits[i], s.mint)
 	if err != nil {
 		s.v.Recovered(err)
 		return nil, err
 	}
-	if dst, err = s.v.Disjoint(dst, buf, h, since, s.maxt, nil); err != nil || s.onGap == nil {
+	switch own := dst[from:]; {
+	case s.Coarse():
+		since = pace.From(s.mint) // buckets are history too
+	case since == s.mint && len(own) > 0 && !pace.Gap(own, own[0].MinTime, s.maxt):
+		return dst, nil // the series is new, so it has no reading to hold
+	}
+	if dst, err = s.v.Disjoint(dst[:from], buf, h, since, s.maxt, nil); err != nil || s.onGap == nil {
 		return dst, err
 	}
 	return s.onGap(dst, from, need)

@@ -108,8 +108,11 @@ func (v *View) withHistory(h *Series, mint int64) (_ *Series, since int64, _ err
 }
 
 // historyStart returns a time (ms) from which enough samples follow before mint. Chunks may overlap
-// and repeat samples, so one chunk must have enough on its own.
+// and repeat samples, so one chunk must have enough on its own. Without chunks it returns mint.
 func historyStart(cs []chunk.Chunk, mint int64) int64 {
+	if len(cs) == 0 {
+		return mint
+	}
 	since := pace.From(mint)
 	for i := range cs {
 		if cs[i].MaxTime < mint && cs[i].Samples > pace.Pauses {
