@@ -2,6 +2,6 @@
 // that need every sample, such as quantile_over_time and deriv. Package vector reads the samples
 // and finds the windows.
 //
-// Results equal those of Prometheus bit for bit. Only the variance may differ, by a relative error
-// of 1e-12.
+// The functions round as those of Prometheus do. Only the variance takes a shortcut. The tests of
+// package vector compare the results.
 package kernel

@@ -68,7 +68,7 @@ var withoutArgs = map[string]Kernel{
 	"ts_of_min_over_time":   {1, func(w *Window) float64 { return w.timeOf(Min(w.values())) }},
 }
 
-// Seconds converts ms.
+// Seconds converts milliseconds to seconds.
 func Seconds(ms int64) float64 { return float64(ms) / 1000 }
 
 // timeOf returns the time in seconds of the last sample with a value. For NaN it takes the last

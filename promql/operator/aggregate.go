@@ -101,7 +101,7 @@ func variance(v []float64) float64 {
 	return squares / float64(len(v))
 }
 
-// countValues leaves a label to the engine if it also decides about the groups.
+// countValues returns nil if the new label is invalid, or if the grouping names it.
 func countValues(g *grouping, name string) Func {
 	if invalid(name) || slices.Contains(g.names, name) {
 		return nil

@@ -43,7 +43,7 @@ func (g *grouping) of(ls labels.Labels) int {
 	return n
 }
 
-// split returns the series of each group that is known so far.
+// split returns the series of each group.
 func (g *grouping) split(m prom.Matrix) []prom.Matrix {
 	groups := make([]prom.Matrix, len(g.known))
 	for i, s := range m {
@@ -61,7 +61,8 @@ func (g *grouping) labels(group prom.Matrix) labels.Labels {
 	return group[0].Metric.MatchLabels(g.by, g.names...)
 }
 
-// fixedLabels returns the labels of absent: those whose last matcher is their only equality.
+// fixedLabels returns the labels of the result of absent. A label needs exactly one matcher with =,
+// and no matcher after that one.
 func fixedLabels(vs *parser.VectorSelector) labels.Labels {
 	values, equalities := map[string]string{}, map[string]int{}
 	for _, m := range vs.LabelMatchers {

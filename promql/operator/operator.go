@@ -26,8 +26,8 @@ type Eval struct {
 // Func computes an expression from its operands. It may reuse their memory.
 type Func func(e *Eval, in []prom.Matrix) (prom.Matrix, error)
 
-// For returns the operator of an expression, and the places of its operands. Without an operator,
-// the operands are those that a selector of their points could replace.
+// For returns the operator of an expression, and the places of its operands. The operator is nil
+// if the engine must do the work. The caller may still evaluate the operands for the engine.
 func For(expr parser.Expr) (Func, []*parser.Expr) {
 	switch n := expr.(type) {
 	case *parser.NumberLiteral:

@@ -126,7 +126,7 @@ func stepsOf(s *parser.EvalStmt) (steps, bool) {
 }
 
 // planOf plans an expression. ok is false when this package does not know the expression. A fixed
-// expression has the same value at all steps, so it gets a single one.
+// expression has the same value at all steps, so st must have one step.
 func (st steps) planOf(e parser.Expr, fixed bool) (p *plan, ok bool) {
 	p = &plan{expr: e, out: st.start, margin: st.margin, grid: grid{start: st.start, step: st.step, n: st.n}}
 	e = unwrap(e)

@@ -81,7 +81,7 @@ func (r *run) sum(ctx context.Context) (*sum, error) {
 	}
 	var err error
 	s := &sum{labels: g.labels}
-	// Series in their order read each page once. That takes cells for each part of them.
+	// bySeries reads pages in order, but each of its parts needs cells for all groups.
 	if len(g.labels) <= max(fewGroups, len(g.of)/(mostParts()*r.p.grid.n)) {
 		s.partial, err = r.bySeries(ctx, g)
 	} else {

@@ -15,13 +15,13 @@ type found struct {
 	hits []Series
 	next int // the likely position of the next series: most blocks have the same ones
 
-	// table has the positions of the first indexed hits, plus 1, by their ids with linear probing.
-	// A map would take six times the memory.
+	// table is a hash table of hits[:indexed] by id, with linear probing. A slot has a position
+	// plus 1, or 0 if it is empty. A map would also store each id.
 	table   []int32
 	indexed int
 }
 
-// addBlock adds some series of a block. The hits before a position get no further parts.
+// addBlock adds some series of a block. It leaves hits[:from] as they are.
 func (f *found) addBlock(b *block.Block, ords []uint32, from int) error {
 	ids, err := b.IDs(ords)
 	if err != nil {

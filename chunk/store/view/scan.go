@@ -93,6 +93,7 @@ func (s *scan) OnGap(change func(dst []chunk.Chunk, from int, need chunk.Need) (
 }
 
 // gapped adds the history to the chunks dst[from:] of a series with a gap. All then have data.
+// The chunks of a new series may stay as they are.
 func (s *scan) gapped(dst []chunk.Chunk, from int, buf *[]byte, i int, need chunk.Need) ([]chunk.Chunk, error) {
 	h, since, err := s.v.withHistory(&s.hits[i], s.mint)
 	if err != nil {

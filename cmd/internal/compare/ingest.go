@@ -22,15 +22,7 @@ const (
 // them costs.
 func ingest(ctx context.Context, b *benchmark) error {
 	z := b.o.Sizes
-	s := workload.Shape{Series: z.Series, Samples: z.Samples, Interval: interval, Seed: seed, Values: workload.Walk}
-	s.Start = b.now - int64(s.Samples-1)*s.Interval
-	batches, err := s.Batches(remotewrite.V1, 0, s.Series, bench.PerRequest)
-	if err != nil {
-		return err
-	}
-	w, err := b.write(ctx, "ingest", s.Total(), func(l *bench.Loader) (bench.LoadReport, error) {
-		return l.Write(ctx, batches, s.Samples, 1)
-	})
+	s, w, err := b.scrape(ctx, "ingest", z.Series, z.Samples)
 	if err != nil {
 		return err
 	}
@@ -139,4 +131,18 @@ func (b *benchmark) starts(ctx context.Context, id, what string) error {
 	}
 	b.record(report.Figure{ID: "start." + id + ".kill", Name: "ready after kill -9, " + what, Unit: report.Seconds, Goal: report.AtMost(10)}, killed.Seconds())
 	return nil
+}
+
+// scrape writes series one step at a time, as a scraper would. Their last sample is at b.now.
+func (b *benchmark) scrape(ctx context.Context, name string, series, samples int) (workload.Shape, written, error) {
+	s := workload.Shape{Series: series, Samples: samples, Interval: interval, Seed: seed, Values: workload.Walk}
+	s.Start = b.now - int64(s.Samples-1)*s.Interval
+	batches, err := s.Batches(remotewrite.V1, 0, s.Series, bench.PerRequest)
+	if err != nil {
+		return s, written{}, err
+	}
+	w, err := b.write(ctx, name, s.Total(), func(l *bench.Loader) (bench.LoadReport, error) {
+		return l.Write(ctx, batches, s.Samples, 1)
+	})
+	return s, w, err
 }

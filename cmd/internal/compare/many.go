@@ -11,21 +11,12 @@ import (
 	"github.com/minitrue/minitrue/cmd/internal/server"
 	"github.com/minitrue/minitrue/cmd/internal/table"
 	"github.com/minitrue/minitrue/cmd/internal/workload"
-	"github.com/minitrue/minitrue/remote/remotewrite"
 )
 
 // many shows what so many series cost: to write, to ask, to restart and to merge.
 func many(series int) func(context.Context, *benchmark) error {
 	return func(ctx context.Context, b *benchmark) error {
-		s := workload.Shape{Series: series, Samples: b.o.Sizes.MillionFirst, Interval: interval, Seed: seed, Values: workload.Walk}
-		s.Start = b.now - int64(s.Samples-1)*s.Interval
-		batches, err := s.Batches(remotewrite.V1, 0, series, bench.PerRequest)
-		if err != nil {
-			return err
-		}
-		w, err := b.write(ctx, "series", s.Total(), func(l *bench.Loader) (bench.LoadReport, error) {
-			return l.Write(ctx, batches, s.Samples, 1)
-		})
+		s, w, err := b.scrape(ctx, "series", series, b.o.Sizes.MillionFirst)
 		if err != nil {
 			return err
 		}
