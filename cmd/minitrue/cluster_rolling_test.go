@@ -8,7 +8,6 @@ import (
 	"net/http/httptrace"
 	"net/http/httputil"
 	"net/url"
-	"os"
 	"sync"
 	"testing"
 	"time"
@@ -109,16 +108,12 @@ func TestClusterRollingRestart(t *testing.T) {
 	untilEqual(t, nodes)
 }
 
-// MINITRUE_OLD is the program of an older release. Three nodes with it are upgraded one after the
-// other under load. The releases work together: no query or write fails, and no acknowledged sample
-// is missing.
+// Three nodes of the last release are upgraded one after the other under load. The releases work
+// together: no query or write fails, and no acknowledged sample is missing.
 func TestClusterRollingUpgrade(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
-	old := os.Getenv("MINITRUE_OLD")
-	if old == "" {
-		t.Skip("MINITRUE_OLD names no older program")
-	}
+	old := lastRelease(t)
 	var nodes []*node
 	var seeds []string
 	for i := range 3 {

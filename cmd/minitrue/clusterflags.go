@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
@@ -136,18 +137,18 @@ func (f *clusterFlags) checkSeeds() error {
 	return nil
 }
 
-// readKey reads the cluster key.
-func (f *clusterFlags) readKey() error {
-	if f.KeyFile == "" {
-		return nil
+// readKey reads the cluster key from its file, or else from the environment.
+func (f *clusterFlags) readKey() (err error) {
+	const variable = "MINITRUE_CLUSTER_KEY"
+	key := []byte(os.Getenv(variable))
+	if f.KeyFile != "" {
+		key, err = os.ReadFile(f.KeyFile)
 	}
-	b, err := os.ReadFile(f.KeyFile)
-	if err != nil {
+	if err != nil || f.KeyFile == "" && len(key) == 0 {
 		return err
 	}
-	b = bytes.TrimSpace(b)
-	f.key = b
-	return check(len(b) >= 32, "%s has %d bytes, want at least 32: make one with minitruectl ring key", f.KeyFile, len(b))
+	f.key = bytes.TrimSpace(key)
+	return check(len(f.key) >= 32, "%s has %d bytes, want at least 32: make one with minitruectl ring key", cmp.Or(f.KeyFile, variable), len(f.key))
 }
 
 // gossipSecret returns the AES key for gossip, or nil without a cluster key.
@@ -204,7 +205,7 @@ func (f *flags) checkOpen() error {
 // keyed returns an error if a network can reach the cluster's ports and there is no key.
 func (f *flags) keyed() error {
 	return check(f.key != nil || loopback(f.Listen),
-		"%s is open to a network: give all nodes the same --cluster-key-file (minitruectl ring key makes one)", f.Listen)
+		"%s is open to a network: give all nodes the same --cluster-key-file, or MINITRUE_CLUSTER_KEY (minitruectl ring key makes one)", f.Listen)
 }
 
 func loopback(host string) bool {

@@ -39,7 +39,7 @@ type flags struct {
 	QueryConcurrency, QueryMaxSamples               int
 	MaxSeries                                       int
 	DeviceLabel                                     string
-	Demo                                            bool
+	Demo, CheckConfig                               bool
 	clusterFlags
 	replicateFlags
 	webFlags
@@ -85,11 +85,13 @@ func (f *flags) register(s *pflag.FlagSet) {
 	s.StringVar(&f.RetentionSize, "retention-size", "0", "how much room blocks may take, such as 50GB; 0 means all there is")
 	s.StringVar(&f.MemtableSize, "memtable-size", "", "how much memory recent samples take before they are written to a block (default: 80MB, or an eighth of --memory where that is less; more with over 650,000 series)")
 	s.IntVar(&f.MaxSeries, "max-series", 0, "how many series may be active before new ones are refused; 0 means any number")
-	s.StringVar(&f.Config, "config", "", "YAML file with limits, users, rule files, and how long some sensors are kept")
+	s.StringVar(&f.Config, "config", "", "YAML file with any of these flags, and with users, limits, rules, alerts and backups")
+	s.BoolVar(&f.CheckConfig, "check-config", false, "check the flags and their files, say what a start would convert in the data folder, and end")
 	s.StringVar(&f.WebConfig, "web.config.file", "", "TLS and users of HTTP, in the format of Prometheus's exporters")
 	s.DurationVar(&f.MaxFuture, "max-future", time.Hour, "how far ahead of the clock a sample may be")
 	s.DurationVar(&f.QueryTimeout, "query-timeout", 2*time.Minute, "how long a query may take")
 	s.IntVar(&f.QueryConcurrency, "query-concurrency", max(4, 2*runtime.GOMAXPROCS(0)), "how many queries run at a time; users take turns")
+	s.Lookup("query-concurrency").DefValue = "twice the cores, at least 4"
 	s.IntVar(&f.QueryMaxSamples, "query-max-samples", 50_000_000, "how many samples a query may hold in memory")
 	s.DurationVar(&f.Lookback, "query-lookback", 0, "how long a sample is current in PromQL (default: 2.5 times the usual pause of its series, from 5m to 25h)")
 	s.StringVar(&f.DeviceLabel, "device-label", "device_id", "label that names the device of a series")
@@ -107,6 +109,9 @@ var trailingNumber = regexp.MustCompile(`[0-9]+$`)
 
 // settle checks the flags and derives further settings. Errors name the flag.
 func (f *flags) settle(s *pflag.FlagSet) (err error) {
+	if err := f.readConfig(s); err != nil {
+		return err
+	}
 	f.settlePorts(s)
 	steps := []struct {
 		flag  string
@@ -141,7 +146,7 @@ func (f *flags) settle(s *pflag.FlagSet) (err error) {
 		{"web.cors.origin", f.settleOrigin},
 		{"enable-feature", f.checkFeatures},
 		{"demo", f.checkDemo},
-		{"config", f.readConfig},
+		{"config", f.settleConfig},
 		{"mqtt-tls-listen", f.settleMQTTTLS},
 	}
 	for _, step := range steps {
@@ -183,18 +188,6 @@ func (f *flags) settleSync() error {
 		f.walInterval = 200 * time.Millisecond
 	}
 	return oneOf(f.WALSync, "commit", "interval")
-}
-
-// readConfig reads the file of --config.
-func (f *flags) readConfig() (err error) {
-	if f.config, err = config.Read(f.Config); err != nil {
-		return err
-	}
-	if f.ruleGroups, err = f.readRules(f.config); err != nil {
-		return err
-	}
-	f.keep, err = f.rules(f.config)
-	return err
 }
 
 // labelLimits returns the limits for the labels of a series.

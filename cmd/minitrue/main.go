@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"os"
 	"os/signal"
 	"runtime/debug"
@@ -42,11 +43,12 @@ func command() *cobra.Command {
 			if err := f.settle(c.Flags()); err != nil {
 				return err
 			}
-			gc.Tune()
-			ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
+			if f.CheckConfig {
+				return f.checkConfig(c.OutOrStdout())
+			}
+			ctx, stop := begin(c.Context())
 			defer stop()
-			context.AfterFunc(ctx, stop) // a second signal ends the process at once
-			return run(ctx, f, logger.New(os.Stderr, f.LogFormat, f.level).With("node", f.NodeID))
+			return run(ctx, f, f.logger())
 		},
 	}
 	f.register(c.Flags())
@@ -56,6 +58,18 @@ func command() *cobra.Command {
 	})
 	manual.Add(c)
 	return c
+}
+
+// begin prepares the process for a node. The context ends with the first signal.
+func begin(of context.Context) (ctx context.Context, stop func()) {
+	gc.Tune()
+	ctx, stop = signal.NotifyContext(of, os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop) // a second signal ends the process at once
+	return ctx, stop
+}
+
+func (f *flags) logger() *slog.Logger {
+	return logger.New(os.Stderr, f.LogFormat, f.level).With("node", f.NodeID)
 }
 
 // promqlVersion returns the version of the Prometheus engine and API in this program. The module

@@ -4,11 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"net"
-	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -44,9 +41,6 @@ func run(ctx context.Context, f *flags, log *slog.Logger) error {
 	}
 	closeFront := func() error { return errors.Join(front.Close(), <-served) }
 
-	if err := closeFolder(f.DataDir); err != nil {
-		log.Warn("other users of this machine can read data: take their rights away", "data", f.DataDir, "err", err)
-	}
 	s, err := openStore(f, log, reg)
 	if err != nil {
 		return errors.Join(err, closeFront())
@@ -96,23 +90,6 @@ func serveHTTP(f *flags, log *slog.Logger, reg *prometheus.Registry) (front *fro
 	front, served = newFrontDoor(l, f, log, reg), make(chan error, 1)
 	go func() { served <- front.Serve() }()
 	return front, served, nil
-}
-
-// closeFolder removes the permissions of other users for files of an older release. New files never
-// have them. It leaves the data folder itself unchanged, because other programs may use it.
-func closeFolder(dir string) error {
-	var errs []error
-	for _, name := range []string{"blocks", "wal", "hints", "replicate", "snapshots", "quarantine", "cluster.bin", "node.json"} {
-		path := filepath.Join(dir, name)
-		info, err := os.Stat(path)
-		if err == nil && info.Mode().Perm()&0o007 != 0 {
-			err = os.Chmod(path, info.Mode().Perm()&^0o007)
-		}
-		if !errors.Is(err, fs.ErrNotExist) {
-			errs = append(errs, err)
-		}
-	}
-	return errors.Join(errs...)
 }
 
 // startGround runs the store, this node's part in its cluster, and the queues for other nodes and

@@ -85,7 +85,7 @@ func (r *reader) read(page string) {
 		kind, block := b[1], here.Replace(b[2])
 		switch {
 		case kind == "sh" && elsewhere.MatchString(block):
-		case kind == "sh" && startsNode.MatchString(block):
+		case kind == "sh" && startsNode.MatchString(block) && !strings.Contains(block, "--check-config"):
 			for _, line := range strings.Split(strings.TrimSpace(block), "\n") {
 				r.start(line)
 			}
@@ -133,8 +133,11 @@ func (r *reader) configure(text string) {
 	if err := yaml.Unmarshal([]byte(text), &keys); err != nil {
 		r.Errorf("%v:\n%s", err, text)
 	}
-	if keys["limits"] == nil && keys["retention"] == nil && keys["notify"] == nil && keys["alerts"] == nil {
+	if keys["flags"] == nil && keys["backup"] == nil && keys["limits"] == nil && keys["retention"] == nil && keys["notify"] == nil && keys["alerts"] == nil {
 		return
+	}
+	if err := validate(r.T, text); err != nil {
+		r.Error(err)
 	}
 	file := filepath.Join(r.dir, "minitrue.yml")
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {

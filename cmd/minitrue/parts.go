@@ -20,6 +20,7 @@ import (
 	"github.com/minitrue/minitrue/cmd/internal/cluster"
 	"github.com/minitrue/minitrue/cmd/internal/frontdoor"
 	"github.com/minitrue/minitrue/cmd/internal/login"
+	"github.com/minitrue/minitrue/cmd/internal/upgrade"
 	"github.com/minitrue/minitrue/ingest/device"
 	"github.com/minitrue/minitrue/ingest/inbox"
 	"github.com/minitrue/minitrue/ingest/reading"
@@ -30,9 +31,16 @@ import (
 	"github.com/minitrue/minitrue/shard/write"
 )
 
-// openStore opens the store of this node.
+// openStore opens the store of this node, and converts the folder of an older release.
 func openStore(f *flags, log *slog.Logger, reg prometheus.Registerer) (*store.Store, error) {
-	return store.Open(f.DataDir, store.Options{
+	plan, err := upgrade.Look(f.DataDir)
+	if err != nil {
+		return nil, err
+	}
+	for _, step := range plan.Steps {
+		log.Info("converting the data folder of an older release", "change", step.What, "to_go_back", step.Back)
+	}
+	s, err := store.Open(f.DataDir, store.Options{
 		WAL:           wal.Options{Interval: f.walInterval},
 		MemtableBytes: f.memtableSize,
 		MemtableMost:  f.memtableMost,
@@ -51,6 +59,13 @@ func openStore(f *flags, log *slog.Logger, reg prometheus.Registerer) (*store.St
 		Logger:        log,
 		Registerer:    reg,
 	})
+	if err != nil {
+		return nil, err
+	}
+	if err := plan.Apply(); err != nil { // a node must start with a full disk
+		log.Warn("cannot update the format of the data folder; the next start tries again", "data", f.DataDir, "err", err)
+	}
+	return s, nil
 }
 
 // newCluster makes this node's part in its cluster. A node that once had others stays with them,

@@ -10,12 +10,16 @@ import (
 
 	"github.com/minitrue/minitrue/chunk/block"
 	"github.com/minitrue/minitrue/chunk/store"
+	"github.com/minitrue/minitrue/cmd/internal/upgrade"
 )
 
 // openStopped opens the data folder of a stopped node. It fails if a block cannot be opened. The
 // store alone would move such a block aside and continue without its samples, and nobody would
 // notice.
 func openStopped(dir string, o store.Options) (*store.Store, error) {
+	if _, err := upgrade.Look(dir); err != nil {
+		return nil, err
+	}
 	lock, _, err := fileutil.Flock(filepath.Join(dir, "lock"))
 	if err != nil {
 		return nil, fmt.Errorf("the data folder %s is in use by another process: %w", dir, err)

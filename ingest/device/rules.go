@@ -29,11 +29,11 @@ type Rules struct {
 // A part in braces matches one level and becomes a label. {name...} matches all remaining levels,
 // as # does.
 type Rule struct {
-	Topic  string `yaml:"topic"`
+	Topic  string `yaml:"topic"`            // a template, such as factory/{hall}/{device_id}
 	Ignore bool   `yaml:"ignore,omitempty"` // store nothing from this topic
 	// Read it like a topic that a built-in rule knows: zigbee2mqtt/{device_id}.
 	ReadAs  string            `yaml:"read_as,omitempty"`
-	Device  string            `yaml:"device_id,omitempty"` // such as "{hall} press"
+	Device  string            `yaml:"device_id,omitempty"` // the device, such as "{hall} press"
 	Labels  map[string]string `yaml:"labels,omitempty"`    // a text with parts of the topic, or a JSON path: $.line
 	Time    string            `yaml:"time,omitempty"`      // the JSON path of the time
 	Zone    string            `yaml:"zone,omitempty"`      // zone for times without one: Europe/Berlin
@@ -46,11 +46,11 @@ type Rule struct {
 
 // Metric changes a metric. In YAML, a plain text is its new name.
 type Metric struct {
-	Name   string             `yaml:"name,omitempty"`
+	Name   string             `yaml:"name,omitempty"`   // the new name
 	Scale  float64            `yaml:"scale,omitempty"`  // factor for the value; 0 means 1
 	Offset float64            `yaml:"offset,omitempty"` // added after scaling
 	Values map[string]float64 `yaml:"values,omitempty"` // numbers for texts: {open: 0, closed: 1}
-	Labels map[string]string  `yaml:"labels,omitempty"`
+	Labels map[string]string  `yaml:"labels,omitempty"` // labels to add
 }
 
 // UnmarshalYAML implements yaml.Unmarshaler.

@@ -12,18 +12,18 @@ import (
 
 // Way is an entry under notify: in the file of --config. It has one of the first five fields.
 type Way struct {
-	Alertmanager string `yaml:"alertmanager,omitempty"` // its URL
+	Alertmanager string `yaml:"alertmanager,omitempty"` // URL of an Alertmanager
 	Webhook      string `yaml:"webhook,omitempty"`      // a URL that gets what Alertmanager's webhooks get
-	Ntfy         string `yaml:"ntfy,omitempty"`         // URL of a topic
-	Email        string `yaml:"email,omitempty"`        // address
+	Ntfy         string `yaml:"ntfy,omitempty"`         // URL of a topic of ntfy
+	Email        string `yaml:"email,omitempty"`        // an e-mail address
 	MQTT         string `yaml:"mqtt,omitempty"`         // URL of the broker that Home Assistant uses
 
-	Token string `yaml:"token,omitempty"` // for a URL, as a bearer
+	Token string `yaml:"token,omitempty"` // a bearer token for the URL
 
-	SMTP     string `yaml:"smtp,omitempty"` // host:port of the server for e-mail
-	From     string `yaml:"from,omitempty"` // "" means the address of the reader
-	Username string `yaml:"username,omitempty"`
-	Password string `yaml:"password,omitempty"`
+	SMTP     string `yaml:"smtp,omitempty"`     // host:port of the server for e-mail
+	From     string `yaml:"from,omitempty"`     // the sender of e-mail; default: the address of the reader
+	Username string `yaml:"username,omitempty"` // the user to log in with
+	Password string `yaml:"password,omitempty"` // its password
 }
 
 // Check returns an error that says what is wrong.

@@ -13,10 +13,10 @@ import (
 
 // Change is an entry under alerts: in the file of --config.
 type Change struct {
-	Alert string  `yaml:"alert"`
-	Match string  `yaml:"match,omitempty"` // selector without a metric; "" means all series
-	Limit float64 `yaml:"limit,omitempty"` // 0 means the usual one
-	Off   bool    `yaml:"off,omitempty"`
+	Alert string  `yaml:"alert"`           // the name, such as DeviceSilent
+	Match string  `yaml:"match,omitempty"` // selector without a metric; default: all series
+	Limit float64 `yaml:"limit,omitempty"` // replaces the usual limit
+	Off   bool    `yaml:"off,omitempty"`   // switches the alert off
 }
 
 // alert is an alert that needs no file. In its queries, a selector replaces {}, and the limit

@@ -51,15 +51,14 @@ func (f Filters) IsZero() bool { return f == nil }
 
 // User is an entry in the list of users.
 type User struct {
-	Name     string `yaml:"name"`
-	Role     Role   `yaml:"role,omitempty"`
-	Password string `yaml:"password_bcrypt,omitempty" json:"-"`
-	Token    string `yaml:"token_sha256,omitempty" json:"-"` // hexadecimal
+	Name     string `yaml:"name"`                               // the name to log in with
+	Role     Role   `yaml:"role,omitempty"`                     // read, write or admin
+	Password string `yaml:"password_bcrypt,omitempty" json:"-"` // hash of the password
+	Token    string `yaml:"token_sha256,omitempty" json:"-"`    // hash of a token, hexadecimal
 
-	// Lists of topics. By default, the roles write and admin may publish to all topics, and all
-	// roles may subscribe to all. A list replaces the default. A user with neither a role nor a
-	// list has no topics.
-	Publish   Filters `yaml:"publish,omitempty"`
+	// Topics that the user may publish to. Default: all for the roles write and admin, else none.
+	Publish Filters `yaml:"publish,omitempty"`
+	// Topics that the user may subscribe to. Default: all for a user with a role, else none.
 	Subscribe Filters `yaml:"subscribe,omitempty"`
 }
 

@@ -1,5 +1,6 @@
-// Package config reads the file of --config. It has settings that are too rare or too long for
-// flags.
+// Package config reads the file of --config. It may have any flag, and the settings that are too
+// long for flags. A test makes docs/configuration.md and a JSON schema from the comments of the
+// fields.
 package config
 
 import (
@@ -23,45 +24,61 @@ import (
 
 // File is the content of the file. The zero value stands for no file.
 type File struct {
-	Limits struct {
-		Labels          int   `yaml:"labels,omitempty"`            // labels a series
-		LabelNameBytes  int   `yaml:"label_name_bytes,omitempty"`  // bytes of a label name
-		LabelValueBytes int   `yaml:"label_value_bytes,omitempty"` // bytes of a label value
-		RequestBytes    int64 `yaml:"request_bytes,omitempty"`     // bytes of a remote_write body, compressed, or an OTLP body, decompressed
-		PacketBytes     int   `yaml:"packet_bytes,omitempty"`      // bytes of an MQTT packet
-		Connections     int   `yaml:"connections,omitempty"`       // MQTT connections; twice as many sessions are kept
-		UserConns       int   `yaml:"connections_per_user,omitempty"`
-		AddressConns    int   `yaml:"connections_per_address,omitempty"`
-		SessionBytes    int   `yaml:"session_bytes,omitempty"`  // bytes of MQTT messages that wait for one subscriber
-		SessionsBytes   int   `yaml:"sessions_bytes,omitempty"` // bytes of MQTT messages that wait for any subscriber
-		UnknownSeries   int   `yaml:"unknown_series,omitempty"` // series of MQTT topics that no rule knows
-	} `yaml:"limits,omitempty"`
-	Users     []access.User `yaml:"users,omitempty"`     // for HTTP and MQTT
-	Retention []Retention   `yaml:"retention,omitempty"` // the first rule that matches a series applies
+	// Any flag, without the two dashes. The command line wins over the file.
+	Flags  map[string]Flag `yaml:"flags,omitempty"`
+	Limits Limits          `yaml:"limits,omitempty"` // limits for clients
+	Users  []access.User   `yaml:"users,omitempty"`  // who may log in, by HTTP and MQTT
+	// How long some series are kept. The first rule that matches a series applies.
+	Retention []Retention `yaml:"retention,omitempty"`
 	// Rule files in Prometheus's format. Relative patterns start in the folder of this file.
 	RuleFiles []string       `yaml:"rule_files,omitempty"`
 	Notify    []notify.Way   `yaml:"notify,omitempty"` // who hears of alerts
 	Alerts    []ready.Change `yaml:"alerts,omitempty"` // changes to the alerts that need no rule file
-	MQTT      struct {
-		Prefix string `yaml:"prefix,omitempty"` // prefix of the topics in our own format
-		// Old place for users; Read moves them to File.Users.
-		Users  []access.User `yaml:"users,omitempty"`
-		TLS    TLS           `yaml:"tls,omitempty"`
-		Broker struct {
-			Username string `yaml:"username,omitempty"`
-			Password string `yaml:"password,omitempty"`
-			ClientID string `yaml:"client_id,omitempty"`
-			Group    string `yaml:"group,omitempty"`
-		} `yaml:"broker,omitempty"` // login for the external broker
-		device.Rules `yaml:",inline"`
-	} `yaml:"mqtt,omitempty"`
+	MQTT      MQTT           `yaml:"mqtt,omitempty"`   // the broker, and how messages are read
+}
+
+// Limits are the limits for clients. 0 means the default.
+type Limits struct {
+	Labels          int `yaml:"labels,omitempty"`            // labels of a series; default 128
+	LabelNameBytes  int `yaml:"label_name_bytes,omitempty"`  // bytes of a label name; default 1024
+	LabelValueBytes int `yaml:"label_value_bytes,omitempty"` // bytes of a label value; default 16384
+	// Bytes of a remote_write body, compressed, or of an OTLP body, decompressed.
+	RequestBytes int64 `yaml:"request_bytes,omitempty"`
+	PacketBytes  int   `yaml:"packet_bytes,omitempty"` // bytes of an MQTT packet; default 1048576
+	// MQTT connections; default 10000. Twice as many sessions are kept.
+	Connections  int `yaml:"connections,omitempty"`
+	UserConns    int `yaml:"connections_per_user,omitempty"`    // default: half of all connections
+	AddressConns int `yaml:"connections_per_address,omitempty"` // default: half of all connections
+	// Bytes of MQTT messages that wait for one subscriber.
+	SessionBytes int `yaml:"session_bytes,omitempty"`
+	// Bytes of MQTT messages that wait for any subscriber.
+	SessionsBytes int `yaml:"sessions_bytes,omitempty"`
+	UnknownSeries int `yaml:"unknown_series,omitempty"` // series of MQTT topics that no rule knows
+}
+
+// MQTT has the settings for the broker and its messages.
+type MQTT struct {
+	// Prefix of the topics in MiniTrue's own format; default iot/sensors.
+	Prefix       string        `yaml:"prefix,omitempty"`
+	Users        []access.User `yaml:"users,omitempty"`  // the old place of users; it still works
+	TLS          TLS           `yaml:"tls,omitempty"`    // the certificate of the node's own broker
+	Broker       Login         `yaml:"broker,omitempty"` // the login at the broker of --broker
+	device.Rules `yaml:",inline"`
+}
+
+// Login is the login at another broker.
+type Login struct {
+	Username string `yaml:"username,omitempty"`  // the user
+	Password string `yaml:"password,omitempty"`  // the password
+	ClientID string `yaml:"client_id,omitempty"` // default: minitrue- and the name of the node
+	Group    string `yaml:"group,omitempty"`     // the nodes of a group share the messages; default minitrue
 }
 
 // TLS is the certificate for this node's broker, if it has its own. Paths are relative to the
 // folder of the file.
 type TLS struct {
-	CertFile string `yaml:"cert_file,omitempty"`
-	KeyFile  string `yaml:"key_file,omitempty"`
+	CertFile string `yaml:"cert_file,omitempty"` // the certificate (PEM)
+	KeyFile  string `yaml:"key_file,omitempty"`  // its key (PEM)
 	// Authority for client certificates; their names are user names.
 	ClientCAFile string `yaml:"client_ca_file,omitempty"`
 }

@@ -12,10 +12,10 @@ import (
 
 // Retention sets how long the selected series are kept.
 type Retention struct {
-	Match  Selector `yaml:"match"`
-	Keep   Age      `yaml:"keep,omitempty"`    // samples
-	Keep5m Age      `yaml:"keep_5m,omitempty"` // statistics of 5 minutes
-	Keep1h Age      `yaml:"keep_1h,omitempty"` // statistics of an hour
+	Match  Selector `yaml:"match"`             // a selector, such as temperature{site="cellar"}
+	Keep   Age      `yaml:"keep,omitempty"`    // how long samples are kept, such as 90d; 0 means for ever
+	Keep5m Age      `yaml:"keep_5m,omitempty"` // the same for statistics of 5 minutes
+	Keep1h Age      `yaml:"keep_1h,omitempty"` // the same for statistics of an hour
 }
 
 // Selector is a PromQL selector.

@@ -17,6 +17,7 @@ import (
 	"github.com/minitrue/minitrue/chunk/block"
 	"github.com/minitrue/minitrue/chunk/store/tombstone"
 	"github.com/minitrue/minitrue/cmd/internal/progress"
+	"github.com/minitrue/minitrue/cmd/internal/upgrade"
 )
 
 // Finding is a damaged or unexpected part.
@@ -206,7 +207,7 @@ func (f *folder) unknown(dir string) {
 	}
 	for _, e := range entries {
 		switch e.Name() {
-		case "blocks", "wal", "lock", BackupLock, "snapshots", "quarantine", tombstone.FileName, tombstone.FileName + ".tmp":
+		case "blocks", "wal", "lock", BackupLock, upgrade.File, "snapshots", "quarantine", tombstone.FileName, tombstone.FileName + ".tmp":
 		default:
 			f.note("%s is not known to this version and is not read", filepath.Join(dir, e.Name()))
 		}
