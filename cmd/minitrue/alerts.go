@@ -73,7 +73,7 @@ func (g *graph) wireAlerts(door rules.Appender, f *flags, log *slog.Logger, reg 
 	g.alerts.Register(g.node.Door)
 	if door != nil {
 		g.alerts.vitals = vitals.New(door, vitals.Options{
-			Devices: g.inbox.Devices, Label: f.DeviceLabel, View: g.node.Gossip.View, Node: f.NodeID, Dir: f.DataDir, Logger: log,
+			Devices: g.inbox.Devices, Label: f.DeviceLabel, View: g.node.Gossip.View, Node: f.NodeID, Dir: f.DataDir, BackupDue: g.backupDue, Logger: log,
 		})
 		g.alerts.set(f.ruleGroups, f.config.Notify)
 	}

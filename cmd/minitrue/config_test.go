@@ -58,6 +58,7 @@ func TestCheckConfig(t *testing.T) {
 		{"flags: {zone: {a: b}}", "a flag has one value"},
 		{"flags: {data-dir: }", "data-dir has no value"},
 		{"flags: {config: other.yml}", "only on the command line"},
+		{"backup: {to: /mnt, keep: {daily: -1}}", "negative"},
 		{"limits: {labels: -1}", "negative"},
 		{"retention: [{match: a, keep: 5}]", "not a time"},
 		{"users: [{name: a, role: boss}]", "boss"},
@@ -73,7 +74,7 @@ func TestCheckConfig(t *testing.T) {
 }
 
 func TestFlagsInTheFileKeepSecrets(t *testing.T) {
-	f, err := settled("--config", configFile(t, "flags: {broker: 'tcp://me:secret@h:1'}"))
+	f, err := settled("--config", configFile(t, "flags: {broker: 'tcp://me:secret@h:1'}\nbackup: {bucket: {type: GCS, config: {service_account: secret}}}"))
 	if err != nil || strings.Contains(f.config.String(), "secret") {
 		t.Errorf("%v: %s", err, f.config)
 	}

@@ -151,6 +151,9 @@ func (g *graph) runDoors(ctx, ground context.Context, f *flags, log *slog.Logger
 		doors.Go(func() error { return g.reloader.run(ctx) })
 		doors.Go(func() error { return g.describer.Run(ctx) })
 	}
+	if g.backups != nil {
+		doors.Go(func() error { return g.backups.Run(ctx) })
+	}
 	if g.client != nil {
 		doors.Go(func() error { return g.client.Run(ctx) })
 	}

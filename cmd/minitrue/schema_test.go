@@ -107,7 +107,7 @@ func (d *describer) fields(t reflect.Type, path string) object {
 		if option == "inline" {
 			maps.Copy(all, d.fields(f.Type, path))
 		}
-		if name == "" {
+		if name == "" || name == "-" {
 			continue
 		}
 		about := comments[f.Name]

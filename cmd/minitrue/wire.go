@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/minitrue/minitrue/chunk/store"
+	"github.com/minitrue/minitrue/cmd/internal/backup"
 	"github.com/minitrue/minitrue/cmd/internal/cluster"
 	"github.com/minitrue/minitrue/cmd/internal/deviceinfo"
 	"github.com/minitrue/minitrue/cmd/internal/frontdoor"
@@ -64,6 +65,7 @@ type graph struct {
 	reloader  *reloader          // nil unless this node accepts samples
 	influx    *influx.Handler    // nil unless this node accepts writes
 	alerts    *alerts            // evaluates rule files and sends messages
+	backups   *backup.Scheduler  // nil unless this node makes backups
 	front     *frontdoor.Server  // knows the users
 	mux       *http.ServeMux
 }
@@ -99,6 +101,7 @@ func (g *graph) wireIngest(f *flags, log *slog.Logger, reg prometheus.Registerer
 		MaxBody: f.config.Limits.RequestBytes, Memory: f.writeMemory, Logger: log, Registry: reg,
 	})))
 	g.inbox.Register(g.mux)
+	g.wireBackups(f, log, reg)
 	g.wireAlerts(pipeline.Door("rules"), f, log, reg)
 	g.wireMQTT(f, pipeline.Door("mqtt"), log, reg)
 }

@@ -8,17 +8,14 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"time"
 
 	"github.com/prometheus/prometheus/tsdb/fileutil"
 	"github.com/spf13/cobra"
 
-	"github.com/minitrue/minitrue/chunk/disk"
 	"github.com/minitrue/minitrue/chunk/store"
 	"github.com/minitrue/minitrue/cmd/internal/backup"
 	"github.com/minitrue/minitrue/cmd/internal/progress"
 	"github.com/minitrue/minitrue/cmd/internal/table"
-	"github.com/minitrue/minitrue/cmd/internal/verify"
 )
 
 const bucketHelp = `
@@ -112,42 +109,13 @@ func flush(ctx context.Context, dir, label string) error {
 	return errors.Join(s.Flush(ctx), s.Close())
 }
 
-// backupSnapshot is the prefix for the names of snapshots that backups create.
-const backupSnapshot = "backup-"
-
-// backupRunning lets the node create a snapshot, and removes it afterwards. It also removes
-// snapshots of earlier backups that were killed.
-func backupRunning(c *cobra.Command, b *backup.Bucket, m *progress.Meter, url, dir string) (err error) {
+// backupRunning backs up a snapshot of the node.
+func backupRunning(c *cobra.Command, b *backup.Bucket, m *progress.Meter, url, dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, "blocks")); err != nil {
 		return fmt.Errorf("backup: %s is not a data folder: give the --data-dir of the node at %s: %w", dir, url, err)
 	}
-	snapshots := filepath.Join(dir, store.SnapshotsDir)
-	if err := os.MkdirAll(snapshots, disk.DirMode); err != nil {
-		return fmt.Errorf("backup: %w", err)
-	}
-	lock, _, err := fileutil.Flock(filepath.Join(dir, verify.BackupLock))
-	if err != nil {
-		return fmt.Errorf("backup: another backup of %s is under way: %w", dir, err)
-	}
-	defer func() { err = errors.Join(err, lock.Release()) }()
-	left, err := filepath.Glob(filepath.Join(snapshots, backupSnapshot+"*"))
-	if err != nil {
-		return fmt.Errorf("backup: %w", err)
-	}
-	for _, path := range left {
-		if err := os.RemoveAll(path); err != nil {
-			return fmt.Errorf("backup: remove the snapshots of earlier backups: %w", err)
-		}
-	}
-	name, err := snapshot(c.Context(), url)
-	if err != nil {
-		return fmt.Errorf("backup: %w", err)
-	}
-	from := filepath.Join(snapshots, backupSnapshot+name)
-	if err := os.Rename(filepath.Join(snapshots, name), from); err != nil {
-		return fmt.Errorf("backup: the node at %s made the snapshot %s, which is not in %s: give the --data-dir of that node: %w", url, name, dir, err)
-	}
-	return errors.Join(upload(c, b, m, from, dir), os.RemoveAll(from))
+	return backup.WithSnapshot(dir, func() (string, error) { return snapshot(c.Context(), url) },
+		func(from string) error { return upload(c, b, m, from, dir) })
 }
 
 // snapshot asks a node to create a snapshot and returns its name.
@@ -170,18 +138,10 @@ func snapshot(ctx context.Context, url string) (string, error) {
 }
 
 func upload(c *cobra.Command, b *backup.Bucket, m *progress.Meter, from, dir string) error {
-	host, err := os.Hostname()
-	if err != nil {
-		host = "unknown"
-	}
-	abs, err := filepath.Abs(dir)
-	if err != nil {
-		return err
-	}
 	var made backup.Manifest
 	var cost backup.Created
-	err = m.While(func() (err error) {
-		made, cost, err = b.Create(c.Context(), from, host+":"+abs)
+	err := m.While(func() (err error) {
+		made, cost, err = b.Create(c.Context(), from, backup.Source(dir))
 		return err
 	})
 	if err != nil {
@@ -192,46 +152,4 @@ func upload(c *cobra.Command, b *backup.Bucket, m *progress.Meter, from, dir str
 	t.Row("holds", "%d files, %.1f MiB, %d blocks, %d samples", len(made.Files), table.Mebi(made.Bytes()), made.Blocks, made.Samples)
 	t.Row("uploaded", "%d files, %.1f MiB", cost.Uploaded, table.Mebi(cost.UploadedBytes))
 	return t.Flush()
-}
-
-func newRestore() *cobra.Command {
-	var (
-		from    bucketFlags
-		dir, at string
-	)
-	c := &cobra.Command{
-		Use:   "restore",
-		Short: "Make a data folder of a backup",
-		Long: `Make a data folder of a backup. The folder must not exist or be empty. Everything is verified, objects and then blocks, before the
-folder gets its name; until then it is called as --data-dir says with .restoring behind it. After an interruption the same command goes on.
-
-A node of a cluster that starts with the folder takes from the others what came after the backup. Until then they answer queries for it.` + bucketHelp,
-		Example: `  minitruectl restore --from /mnt/backups --data-dir ./data
-  minitruectl restore --from node-1 --config s3.yaml --data-dir ./data --at 2026-01-02T00:00:00Z`,
-		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			b, err := from.open(c, "restore")
-			if err != nil {
-				return err
-			}
-			var m backup.Manifest
-			err = from.o.Meter.While(func() (err error) {
-				if m, err = b.Find(c.Context(), at); err != nil {
-					return err
-				}
-				return b.Restore(c.Context(), m, dir)
-			})
-			if err != nil {
-				return err
-			}
-			t := table.New(c.OutOrStdout())
-			t.Row("backup", "%s of %s", m.ID, m.Created.Format(time.RFC3339))
-			t.Row("restored", "%s: %d files, %.1f MiB, %d blocks, %d samples, all of them verified", dir, len(m.Files), table.Mebi(m.Bytes()), m.Blocks, m.Samples)
-			return t.Flush()
-		},
-	}
-	from.add(c, "from")
-	c.Flags().StringVar(&dir, "data-dir", "./data", "the folder to make")
-	c.Flags().StringVar(&at, "at", backup.Latest, "latest, the id of a backup, or a time (RFC 3339): the newest backup that is not later")
-	return c
 }

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -51,13 +53,18 @@ func newBackupList() *cobra.Command {
 
 func printBackups(w io.Writer, all []backup.Manifest) error {
 	t := table.New(w)
-	for _, m := range all {
-		times := "no samples"
-		if m.Blocks > 0 {
-			times = table.Stamp(m.MinTime) + " to " + table.Stamp(m.MaxTime)
+	for _, round := range backup.Rounds(all) {
+		for _, m := range round {
+			times := "no samples"
+			if m.Blocks > 0 {
+				times = table.Stamp(m.MinTime) + " to " + table.Stamp(m.MaxTime)
+			}
+			t.Row(m.ID.String(), "%s, %d blocks, %d samples, %.1f MiB, %s, of %s",
+				m.Created.Format(time.RFC3339), m.Blocks, m.Samples, table.Mebi(m.Bytes()), times, cmp.Or(m.Part.Name(), m.Source))
 		}
-		t.Row(m.ID.String(), "%s, %d blocks, %d samples, %.1f MiB, %s, of %s",
-			m.Created.Format(time.RFC3339), m.Blocks, m.Samples, table.Mebi(m.Bytes()), times, m.Source)
+		if names, complete := round.Missing(); !complete {
+			t.Row("", "incomplete: it lacks the nodes %s", strings.Join(names, ", "))
+		}
 	}
 	return t.Flush()
 }
@@ -109,8 +116,7 @@ func (v *verification) run(ctx context.Context) (err error) {
 	if v.at == "all" {
 		v.all, v.broken, err = v.b.List(ctx)
 	} else {
-		v.all = make([]backup.Manifest, 1)
-		v.all[0], err = v.b.Find(ctx, v.at)
+		v.all, err = v.b.Find(ctx, v.at)
 	}
 	if err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/prometheus/tsdb/fileutil"
 
+	"github.com/minitrue/minitrue/cmd/internal/backup"
 	"github.com/minitrue/minitrue/cmd/internal/fixture"
 	"github.com/minitrue/minitrue/cmd/internal/verify"
 )
@@ -54,7 +55,7 @@ func TestBackupOfARunningNode(t *testing.T) {
 	wants(t, must(t, "backup", "--url", url, "--data-dir", data, "--to", bucket), "2100 samples")
 	wants(t, must(t, "backup", "--url", url, "--data-dir", data, "--to", bucket), "uploaded  0 files")
 	// One from a backup that was killed, and one that a person wants to keep.
-	for _, name := range []string{backupSnapshot + "snapshot-0", "mine"} {
+	for _, name := range []string{backup.SnapshotPrefix + "snapshot-0", "mine"} {
 		if err := os.MkdirAll(filepath.Join(data, "snapshots", name, "blocks"), 0o755); err != nil {
 			t.Fatal(err)
 		}

@@ -22,12 +22,13 @@ type Appender interface {
 
 // Options of a recorder.
 type Options struct {
-	Devices func() []inbox.Device // nil means none
-	Label   string                // of devices; "" means device_id
-	View    func() *shard.View    // nil: there are no other nodes
-	Node    string                // name of this node
-	Dir     string                // folder of the data
-	Logger  *slog.Logger          // nil discards
+	Devices   func() []inbox.Device // nil means none
+	Label     string                // of devices; "" means device_id
+	View      func() *shard.View    // nil: there are no other nodes
+	Node      string                // name of this node
+	Dir       string                // folder of the data
+	BackupDue func() time.Time      // nil or the zero time: the node makes no backups
+	Logger    *slog.Logger          // nil discards
 }
 
 // Recorder stores vitals.
@@ -93,6 +94,9 @@ func (r *Recorder) batch(at time.Time) *series.Batch {
 	if free, size, err := disk.Room(r.o.Dir); err == nil { // not every system tells
 		add("minitrue_disk_free_bytes", "node", r.o.Node, float64(free))
 		add("minitrue_disk_size_bytes", "node", r.o.Node, float64(size))
+	}
+	if r.o.BackupDue != nil && !r.o.BackupDue().IsZero() {
+		add("minitrue_backup_due_seconds", "node", r.o.Node, float64(r.o.BackupDue().Unix()))
 	}
 	return b
 }

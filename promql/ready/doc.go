@@ -1,5 +1,5 @@
-// Package ready has alerts that need no rule file: for silent devices, empty batteries, full disks
-// and nodes that are down. Most of their data comes from package vitals.
+// Package ready has alerts that need no rule file: for silent devices, empty batteries, full disks,
+// late backups and nodes that are down. Most of their data comes from package vitals.
 //
 // A [Change] switches one off, or gives it another limit, for some series or for all:
 //

@@ -59,6 +59,12 @@ var alerts = []alert{
 		all:     `minitrue_node_last_up_seconds{}`,
 		summary: `Node NAME has been down for {{ humanizeDuration $value }}`, label: "node",
 	},
+	{
+		name: "BackupLate", limit: 6, every: time.Minute, // hours
+		query:   `time() - minitrue_backup_due_seconds{} > LIMIT * 3600`,
+		all:     `minitrue_backup_due_seconds{}`,
+		summary: `A backup of node NAME, or its trial restore, is {{ humanizeDuration $value }} late`, label: "node",
+	},
 }
 
 // Check returns an error that says what is wrong.

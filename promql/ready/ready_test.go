@@ -49,6 +49,14 @@ tests:
       - eval_time: 20m
         alertname: NodeDown
         exp_alerts: [{exp_labels: {node: n2}, exp_annotations: {summary: Node n2 has been down for 10m 0s}}]
+  - input_series:
+      - {series: 'minitrue_backup_due_seconds{node="n1"}', values: '86400x500'}
+      - {series: 'minitrue_backup_due_seconds{node="n2"}', values: '3600x500'}
+    alert_rule_test:
+      - {eval_time: 7h, alertname: BackupLate}
+      - eval_time: 8h
+        alertname: BackupLate
+        exp_alerts: [{exp_labels: {node: n2}, exp_annotations: {summary: 'A backup of node n2, or its trial restore, is 7h 0m 0s late'}}]
   - interval: 1h
     input_series:
       - {series: 'battery{device_id="new"}', values: '_x90 100-1x30'}

@@ -105,7 +105,11 @@ func TestBackupsAreIncremental(t *testing.T) {
 		at   string
 		want map[string]string
 	}{{first.ID.String(), before}, {Latest, tree(t, dir)}, {time.Now().Add(time.Hour).Format(time.RFC3339), tree(t, dir)}} {
-		m, err := b.Find(t.Context(), row.at)
+		round, err := b.Find(t.Context(), row.at)
+		if err != nil {
+			t.Fatal(err)
+		}
+		m, err := round.Of("")
 		if err != nil {
 			t.Fatal(err)
 		}

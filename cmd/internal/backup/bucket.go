@@ -3,6 +3,7 @@ package backup
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,7 +16,7 @@ import (
 	"gopkg.in/yaml.v2"
 )
 
-const component = "minitruectl"
+const component = "minitrue"
 
 // Open opens a bucket. Without config, place is a folder. Otherwise config is the path of an
 // objstore configuration, and place is a prefix in that bucket; it may be "".
@@ -36,32 +37,49 @@ func Open(place, config string) (objstore.Bucket, error) {
 	if err != nil {
 		return nil, fmt.Errorf("bucket configuration: %w", err)
 	}
-	b, err := configured(raw)
-	if err != nil {
+	var s Storage
+	if err := yaml.UnmarshalStrict(raw, &s); err != nil {
 		return nil, fmt.Errorf("bucket configuration %s: %w", config, err)
 	}
-	if place != "" {
-		b = objstore.NewPrefixedBucket(b, place)
+	b, err := s.open(place)
+	if err != nil {
+		return nil, fmt.Errorf("bucket configuration %s: %w", config, err)
 	}
 	return b, nil
 }
 
-// configured opens the bucket of a configuration in the format of Thanos, Cortex and Mimir:
-// {type: S3, config: {…}, prefix: …}.
-func configured(raw []byte) (b objstore.Bucket, err error) {
-	var c struct {
-		Type   string `yaml:"type"`
-		Config any    `yaml:"config"`
-		Prefix string `yaml:"prefix"`
+// Storage describes a bucket in the format of Thanos, Cortex and Mimir.
+type Storage struct {
+	Type   string         `yaml:"type"`             // S3, GCS, AZURE or FILESYSTEM
+	Config map[string]any `yaml:"config"`           // for S3: bucket, endpoint, access_key and secret_key
+	Prefix string         `yaml:"prefix,omitempty"` // the beginning of all names in the bucket
+}
+
+// check looks for mistakes without using the network.
+func (s Storage) check() error {
+	switch strings.ToUpper(s.Type) {
+	case "GCS", "AZURE": // their clients connect at once
+		return nil
 	}
-	if err := yaml.UnmarshalStrict(raw, &c); err != nil {
-		return nil, err
+	b, err := s.open("")
+	if err != nil {
+		return err
 	}
-	inner, err := yaml.Marshal(c.Config)
+	return b.Close()
+}
+
+// open opens a prefix in the bucket.
+func (s Storage) open(prefix string) (b objstore.Bucket, err error) {
+	kind, config := strings.ToUpper(s.Type), map[string]any{}
+	if kind == "S3" {
+		config["part_size"] = 16 << 20 // an upload holds a part in memory; the usual size is 64 MiB
+	}
+	maps.Copy(config, s.Config)
+	inner, err := yaml.Marshal(config)
 	if err != nil {
 		return nil, err
 	}
-	switch strings.ToUpper(c.Type) {
+	switch kind {
 	case "S3":
 		b, err = s3.NewBucket(log.NewNopLogger(), inner, component, nil)
 	case "GCS":
@@ -75,15 +93,12 @@ func configured(raw []byte) (b objstore.Bucket, err error) {
 		}
 		b, err = openFolder(f.Directory)
 	default:
-		return nil, fmt.Errorf("type %q: it is one of S3, GCS, AZURE and FILESYSTEM", c.Type)
+		return nil, fmt.Errorf("type %q: it is one of S3, GCS, AZURE and FILESYSTEM", s.Type)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if c.Prefix != "" {
-		b = objstore.NewPrefixedBucket(b, c.Prefix)
-	}
-	return b, nil
+	return objstore.NewPrefixedBucket(objstore.NewPrefixedBucket(b, s.Prefix), prefix), nil
 }
 
 func openFolder(dir string) (objstore.Bucket, error) {

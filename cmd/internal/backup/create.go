@@ -36,6 +36,7 @@ type Options struct {
 type Bucket struct {
 	bucket objstore.Bucket
 	o      Options
+	part   Part // for new backups; the scheduler sets it
 	reread bool // read uploads back; only for a folder, where this is cheap
 }
 
@@ -59,7 +60,7 @@ type Created struct {
 // data folder that the caller has locked. After an error or a kill, another backup uploads only the
 // missing files.
 func (b *Bucket) Create(ctx context.Context, dir, source string) (Manifest, Created, error) {
-	m := Manifest{Version: manifestVersion, Created: b.o.Now().UTC().Truncate(time.Millisecond), Source: source}
+	m := Manifest{Version: manifestVersion, Created: b.o.Now().UTC().Truncate(time.Millisecond), Source: source, Part: b.part}
 	id, err := ulid.New(ulid.Timestamp(m.Created), ulid.DefaultEntropy())
 	if err != nil {
 		return m, Created{}, err
@@ -195,7 +196,7 @@ func (c *creation) files() (files []local, err error) {
 
 func skipped(rel string) bool {
 	switch rel {
-	case "lock", verify.BackupLock, "snapshots", "quarantine", repair.RestoredFile:
+	case "lock", verify.BackupLock, statusFile, "snapshots", "quarantine", repair.RestoredFile:
 		return true
 	}
 	ext := filepath.Ext(rel)

@@ -11,4 +11,7 @@
 // The next backup finds the files that it uploaded, or [Bucket.Prune] removes them later. An object
 // is trusted if it was read back, or if a manifest lists it and its size is right. [Bucket.Verify]
 // reads all objects.
+//
+// A [Scheduler] in each node makes backups by itself. The backups of all nodes for one moment are a
+// [Round]. A round is found, kept and removed as one thing.
 package backup

@@ -34,6 +34,7 @@ type Manifest struct {
 	Samples uint64    `json:"samples"`  // in the blocks
 	MinTime int64     `json:"min_time"` // ms, of the blocks; 0 without blocks
 	MaxTime int64     `json:"max_time"`
+	Part    Part      `json:"part,omitzero"` // zero if a person made the backup
 	Files   []File    `json:"files"`
 }
 
@@ -140,6 +141,7 @@ func (b *Bucket) List(ctx context.Context) (all []Manifest, broken []Broken, err
 		}
 		m, err := b.manifest(ctx, name)
 		switch {
+		case err != nil && b.bucket.IsObjNotFoundErr(err): // a prune has just removed it
 		case err == nil && m.ID.String() != id:
 			err = fmt.Errorf("it belongs to backup %s", m.ID)
 			fallthrough
@@ -170,31 +172,4 @@ func (b *Bucket) manifest(ctx context.Context, name string) (Manifest, error) {
 		return Manifest{}, fmt.Errorf("it has more than %d bytes", maxManifest)
 	}
 	return decodeManifest(bytes.TrimSpace(raw))
-}
-
-// Latest selects the newest backup in Find.
-const Latest = "latest"
-
-// Find returns a backup: the newest one, the one with an id, or the newest one up to a time.
-func (b *Bucket) Find(ctx context.Context, at string) (Manifest, error) {
-	all, broken, err := b.List(ctx)
-	if err != nil {
-		return Manifest{}, err
-	}
-	id, idErr := ulid.ParseStrict(at)
-	when, timeErr := time.Parse(time.RFC3339, at)
-	if at != Latest && idErr != nil && timeErr != nil {
-		return Manifest{}, fmt.Errorf("backup %q: want %q, the id of a backup, or a time such as 2026-01-02T15:04:05Z", at, Latest)
-	}
-	for _, m := range slices.Backward(all) {
-		if at == Latest || idErr == nil && m.ID == id || timeErr == nil && idErr != nil && !m.Created.After(when) {
-			return m, nil
-		}
-	}
-	for _, x := range broken {
-		if idErr == nil && strings.Contains(x.Object, at) {
-			return Manifest{}, fmt.Errorf("backup %s is damaged: %w", at, x.Err)
-		}
-	}
-	return Manifest{}, fmt.Errorf("there is no backup %s among the %d in %s: see minitruectl backup list", at, len(all), b.bucket.Name())
 }

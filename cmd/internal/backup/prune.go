@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/thanos-io/objstore"
 	"golang.org/x/sync/errgroup"
@@ -66,14 +65,6 @@ func (b *Bucket) Remove(ctx context.Context, found []Damage) error {
 	return b.remove(ctx, names, false)
 }
 
-// Keep selects the backups to keep. One matching rule is enough. The zero value keeps none.
-type Keep struct {
-	Last    int           // number of the newest backups to keep
-	Within  time.Duration // keep all younger backups
-	Damaged bool          // remove manifests that cannot be read, and the objects that only they need
-	DryRun  bool          // remove nothing
-}
-
 // Pruned lists what a Prune has removed, or would remove.
 type Pruned struct {
 	Backups []Manifest
@@ -96,8 +87,9 @@ func (b *Bucket) Prune(ctx context.Context, k Keep) (Pruned, error) {
 	needed := map[string]bool{}
 	now := b.o.Now()
 	var gone []string
-	for i, m := range all {
-		if len(all)-i <= k.Last || now.Sub(m.Created) < k.Within {
+	kept := k.kept(all, now)
+	for _, m := range all {
+		if kept[m.ID] {
 			p.Kept++
 			for _, f := range m.Files {
 				needed[f.Object] = true

@@ -16,6 +16,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/minitrue/minitrue/cmd/internal/backup"
 	"github.com/minitrue/minitrue/ingest/device"
 	"github.com/minitrue/minitrue/promql/notify"
 	"github.com/minitrue/minitrue/promql/ready"
@@ -31,10 +32,11 @@ type File struct {
 	// How long some series are kept. The first rule that matches a series applies.
 	Retention []Retention `yaml:"retention,omitempty"`
 	// Rule files in Prometheus's format. Relative patterns start in the folder of this file.
-	RuleFiles []string       `yaml:"rule_files,omitempty"`
-	Notify    []notify.Way   `yaml:"notify,omitempty"` // who hears of alerts
-	Alerts    []ready.Change `yaml:"alerts,omitempty"` // changes to the alerts that need no rule file
-	MQTT      MQTT           `yaml:"mqtt,omitempty"`   // the broker, and how messages are read
+	RuleFiles []string         `yaml:"rule_files,omitempty"`
+	Notify    []notify.Way     `yaml:"notify,omitempty"` // who hears of alerts
+	Alerts    []ready.Change   `yaml:"alerts,omitempty"` // changes to the alerts that need no rule file
+	Backup    *backup.Schedule `yaml:"backup,omitempty"` // backups that the node makes by itself
+	MQTT      MQTT             `yaml:"mqtt,omitempty"`   // the broker, and how messages are read
 }
 
 // Limits are the limits for clients. 0 means the default.
@@ -215,6 +217,11 @@ func (c File) check() error {
 			return fmt.Errorf("limits: %s: %d is negative", name, n)
 		}
 	}
+	if c.Backup != nil {
+		if err := c.Backup.Check(); err != nil {
+			return fmt.Errorf("backup: %w", err)
+		}
+	}
 	if strings.ContainsAny(c.MQTT.Prefix, "+#") {
 		return fmt.Errorf("mqtt: prefix: %q has a wildcard", c.MQTT.Prefix)
 	}
@@ -229,6 +236,10 @@ func (c File) String() string {
 		hide(&c.Users[i].Token)
 	}
 	hide(&c.MQTT.Broker.Password)
+	if c.Backup != nil && c.Backup.Bucket != nil {
+		c.Backup = new(*c.Backup)
+		c.Backup.Bucket = &backup.Storage{Type: c.Backup.Bucket.Type} // the rest has keys
+	}
 	c.Notify = hideLogins(c.Notify)
 	b, err := yaml.Marshal(c)
 	if err != nil {
