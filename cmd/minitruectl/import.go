@@ -4,21 +4,20 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/minitrue/minitrue/chunk/throttle"
 	"github.com/minitrue/minitrue/cmd/internal/endpoint"
 	"github.com/minitrue/minitrue/cmd/internal/fetch"
 	"github.com/minitrue/minitrue/cmd/internal/flow"
 	"github.com/minitrue/minitrue/cmd/internal/format"
+	"github.com/minitrue/minitrue/cmd/internal/login"
 	"github.com/minitrue/minitrue/cmd/internal/progress"
-	"github.com/minitrue/minitrue/cmd/internal/promdata"
 	"github.com/minitrue/minitrue/cmd/internal/send"
 	"github.com/minitrue/minitrue/cmd/internal/table"
 	"github.com/minitrue/minitrue/cmd/internal/transfer"
@@ -30,6 +29,7 @@ It writes by remote_write to --url, which may be any server that speaks it: 2.0 
 at the moment is sent again, after as long as it asks for. Samples that it refuses are counted, told with the first reasons, and
 are exit code 1; the others are stored. Sending samples again is harmless, so after an interruption the same command ends the work; with --state FILE
 it goes on from where it was. An error in the data ends the import, and what came before it is stored.
+At the end, 1,000 random samples are read back and compared.
 
 Of two values at one time the server keeps the larger. With --replace the imported values take the place of the stored ones instead, also
 where they are smaller: in each series, between its first and its last imported sample, nothing else is left. The server must be
@@ -42,8 +42,9 @@ type target struct {
 	asJSON  bool
 	replace bool
 	o       send.Options
-	none    format.NoNumbers // parts of a file without a sample
-	newest  int64            // newest time of a sample in a file, ms
+	none    format.NoNumbers  // parts of a file without a sample
+	checked *transfer.Checked // nil if the import has failed
+	newest  int64             // newest time of a sample in a file, ms
 }
 
 func (t *target) add(c *cobra.Command) {
@@ -61,7 +62,7 @@ func (t *target) add(c *cobra.Command) {
 // load sends the samples of a source and prints the report.
 func (t *target) load(c *cobra.Command, src flow.Source) error {
 	if t.replace {
-		return t.replaceAll(c, src)
+		return errors.Join(t.replaceAll(c, src), t.badLines())
 	}
 	url, err := endpoint.URL(t.url, "/api/v1/write")
 	if err != nil {
@@ -77,10 +78,14 @@ func (t *target) load(c *cobra.Command, src flow.Source) error {
 	if err != nil {
 		return err
 	}
-	begin := time.Now()
-	err = t.o.Meter.While(func() error { return transfer.Run(c.Context(), src, s, transfer.Options{State: t.state}) })
+	begin, checker := time.Now(), &transfer.Checker{Sink: s}
+	err = t.o.Meter.While(func() error { return transfer.Run(c.Context(), src, checker, transfer.Options{State: t.state}) })
 	if closed := s.Close(); err == nil {
 		err = closed
+	}
+	if err == nil {
+		read := fetch.Server{Read: url[:strings.LastIndex(url, "/")] + "/read", Client: &http.Client{Transport: login.Transport{}}}
+		t.checked = new(checker.Check(c.Context(), read))
 	}
 	r := s.Report()
 	if err := errors.Join(err, t.print(c.OutOrStdout(), r, time.Since(begin))); err != nil {
@@ -92,7 +97,17 @@ func (t *target) load(c *cobra.Command, src flow.Source) error {
 	if r.Refused > 0 {
 		return fmt.Errorf("import: %s refused %d samples, histograms and exemplars", url, r.Refused)
 	}
-	return nil
+	if t.checked.Missing > 0 {
+		return errors.New("import: the server has accepted samples and does not return them: is its retention too short?")
+	}
+	return t.badLines()
+}
+
+func (t *target) badLines() error {
+	if t.none.Bad == 0 {
+		return nil
+	}
+	return fmt.Errorf("import: %d lines are wrong, and the rest is stored; the first is %s", t.none.Bad, t.none.FirstBad)
 }
 
 // replaceAll replaces the samples of the server by those of a source, and prints the report.
@@ -122,12 +137,16 @@ func (t *target) print(w io.Writer, r send.Report, took time.Duration) error {
 	if t.asJSON {
 		return table.JSON(w, struct {
 			send.Report
-			NoNumbers format.NoNumbers `json:"no_numbers"`
-		}{r, t.none})
+			NoNumbers format.NoNumbers  `json:"no_numbers"`
+			Checked   *transfer.Checked `json:"checked,omitempty"`
+		}{r, t.none, t.checked})
 	}
 	x := table.New(w)
 	x.Row("sent", "%d samples, %d native histograms, %d exemplars in %d requests, %d retries", r.Samples, r.Histograms, r.Exemplars, r.Requests, r.Retries)
 	x.Row("took", "%s, %.0f a second, remote_write %s", took.Round(time.Millisecond), float64(r.Samples+r.Histograms)/took.Seconds(), r.Protocol)
+	if t.checked != nil {
+		x.Row("checked", "%s", t.checked)
+	}
 	if t.none.Any() {
 		x.Row("no numbers", "%s", &t.none)
 	}
@@ -145,121 +164,8 @@ func (t *target) print(w io.Writer, r send.Report, took time.Duration) error {
 
 func newImport() *cobra.Command {
 	return group("import", "Write what others hold to a server",
+		newImportInflux(), newImportHomeAssistant(), newImportVictoria(),
 		newImportPrometheus(), newImportRemoteRead(), newImportCSV(), newImportFile("openmetrics"), newImportFile("jsonl"), newImportFile("parquet"))
-}
-
-func newImportPrometheus() *cobra.Command {
-	var (
-		to  target
-		sel selection
-		src promdata.Source
-	)
-	c := &cobra.Command{
-		Use:   "prometheus",
-		Short: "Import a data folder of Prometheus's server: blocks and write-ahead log",
-		Long: `Import a data folder of Prometheus's server, blocks and write-ahead log, native histograms too; exemplars and metadata are not in what
-it keeps of the past. The server must be stopped, or the folder be a snapshot (POST /api/v1/admin/tsdb/snapshot). Nothing is written to it.` + importHelp,
-		Example: "  minitruectl import prometheus --dir /var/lib/prometheus --url http://127.0.0.1:8080 --state import.json",
-		Args:    cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			sets, err := sel.matchers()
-			if err != nil {
-				return err
-			}
-			if len(sets) > 1 {
-				return errors.New("import prometheus: --match can be given once: import the rest in a second run")
-			}
-			if src.MinTime, src.MaxTime, err = sel.times(); err != nil {
-				return err
-			}
-			src.Matchers = sets[0]
-			return to.load(c, src)
-		},
-	}
-	c.Flags().StringVar(&src.Dir, "dir", "", "the data folder (--storage.tsdb.path of the server)")
-	c.Flags().DurationVar(&src.Window, "window", 24*time.Hour, "how much time is read at once")
-	_ = c.MarkFlagRequired("dir") // the flag exists
-	sel.add(c)
-	to.add(c)
-	return c
-}
-
-func newImportRemoteRead() *cobra.Command {
-	var (
-		to     target
-		sel    selection
-		from   string
-		window time.Duration
-	)
-	c := &cobra.Command{
-		Use:   "remote-read",
-		Short: "Import from a server that speaks remote_read",
-		Long: `Import from a server that speaks remote_read: Prometheus, Thanos, Mimir, or another node. It is read in windows of time, from old to new, and what
-the server knows of metric families goes with the samples.` + importHelp,
-		Example: `  minitruectl import remote-read --from http://prometheus:9090 --start 2026-01-01T00:00:00Z --match '{job="node"}'`,
-		Args:    cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			src, err := remoteSource(c, from, window, sel)
-			if err != nil {
-				return fmt.Errorf("import remote-read: %w", err)
-			}
-			return to.load(c, src)
-		},
-	}
-	c.Flags().StringVar(&from, "from", "", "the server to read from; without a path it is /api/v1/read")
-	c.Flags().DurationVar(&window, "window", 6*time.Hour, "how much time is read at once")
-	_ = c.MarkFlagRequired("from") // the flag exists
-	sel.add(c)
-	to.add(c)
-	return c
-}
-
-func remoteSource(c *cobra.Command, from string, window time.Duration, sel selection) (fetch.Source, error) {
-	sets, err := sel.matchers()
-	if err != nil {
-		return fetch.Source{}, err
-	}
-	mint, maxt, err := sel.times()
-	switch {
-	case err != nil:
-		return fetch.Source{}, err
-	case len(sets) > 1:
-		return fetch.Source{}, errors.New("--match can be given once: import the rest in a second run")
-	case mint == math.MinInt64:
-		return fetch.Source{}, errors.New("say by --start where the samples begin: reading goes window by window from there")
-	case window < time.Minute:
-		return fetch.Source{}, errors.New("--window is at least a minute")
-	}
-	server, err := serverOf(from, http.DefaultTransport) // the login is only for the destination
-	if err != nil {
-		return fetch.Source{}, err
-	}
-	about, err := server.Metadata(c.Context())
-	if err != nil {
-		fmt.Fprintln(c.ErrOrStderr(), "metadata of metrics is not imported:", err)
-	}
-	return fetch.Source{
-		Server: server, Query: fetch.Query{MinTime: mint, MaxTime: min(maxt, time.Now().UnixMilli()), Matchers: sets[0]}, Window: window, Tries: 5, About: about,
-		Log:   func(s string) { fmt.Fprintln(c.ErrOrStderr(), "reading again:", s) },
-		Sleep: throttle.Sleep,
-	}, nil
-}
-
-// serverOf returns the server at a URL.
-func serverOf(url string, transport http.RoundTripper) (fetch.Server, error) {
-	read, err := endpoint.URL(url, "/api/v1/read")
-	if err != nil {
-		return fetch.Server{}, err
-	}
-	api, err := endpoint.URL(url, "")
-	if err != nil {
-		return fetch.Server{}, err
-	}
-	const suffix = "/api/v1/read"
-	if n := len(api) - len(suffix); n > 0 && api[n:] == suffix {
-		api = api[:n]
-	}
-	return fetch.Server{Read: read, API: api, Client: &http.Client{Transport: transport}}, nil
 }
 
 // fileName returns a name that changes with the content of a file.

@@ -32,6 +32,10 @@ func TestImportOfFilesThatPeopleHave(t *testing.T) {
 			stored: "[{1767272400000 +Inf} {1767272460000 1}]"},
 		{name: "seconds in JSON", format: "jsonl", file: `{"metric":{"__name__":"NAME"},"values":[1],"timestamps":[1767272400]}`, stored: "[{1767272400 1}]", says: "newest sample is of 1970-01-21"},
 		{name: "a text that is cut short", format: "openmetrics", file: "NAME 1 1767272400\nNAME 2 1767272460\n", stored: "[{1767272400000 1} {1767272460000 2}]", says: "without # EOF", fails: true},
+		{name: "PostgreSQL", format: "csv", file: "time,value\n2026-01-01 14:00:00.123456+01,t\n2026-01-01 18:31:00+05:30,-Infinity\n2026-01-01 13:02:00+00,\n",
+			args: []string{"--time", "time"}, stored: "[{1767272400123 1} {1767272460000 -Inf}]", says: "1 empty cells"},
+		{name: "wrong lines", format: "influx", file: "NAME value=2\nNAME value=\nNAME value=1 1767272400000000000", stored: "[{1767272400000 1}]",
+			says: "2 lines are wrong", fails: true},
 	} {
 		name := fmt.Sprintf("import_%d", i)
 		path := filepath.Join(t.TempDir(), "file")

@@ -17,7 +17,7 @@ import (
 )
 
 // run runs minitruectl and returns what it printed.
-func run(t *testing.T, args ...string) (string, error) {
+func run(t testing.TB, args ...string) (string, error) {
 	t.Helper()
 	var out bytes.Buffer
 	root := newRoot()

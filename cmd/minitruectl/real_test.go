@@ -49,7 +49,7 @@ func TestMain(m *testing.M) {
 }
 
 // startNode starts a real node. It returns its URL and its data folder.
-func startNode(t *testing.T) (p *proc.Process, url, data string) {
+func startNode(t testing.TB) (p *proc.Process, url, data string) {
 	t.Helper()
 	exe := builder.Build(t, "github.com/minitrue/minitrue/cmd/minitrue", proc.Race()...)
 	data = filepath.Join(t.TempDir(), "data")
@@ -61,7 +61,7 @@ func startNode(t *testing.T) (p *proc.Process, url, data string) {
 }
 
 // must runs minitruectl and fails the test on an error.
-func must(t *testing.T, args ...string) string {
+func must(t testing.TB, args ...string) string {
 	t.Helper()
 	out, err := run(t, args...)
 	if err != nil {

@@ -23,6 +23,7 @@ import (
 
 	"github.com/minitrue/minitrue/chunk/series"
 	"github.com/minitrue/minitrue/cmd/internal/flow"
+	"github.com/minitrue/minitrue/cmd/internal/login"
 )
 
 // maxFrame limits the size of a frame, because the whole frame is read into memory.
@@ -35,10 +36,20 @@ type Server struct {
 	Client *http.Client
 }
 
+func (s Server) String() string { return "remote-read " + login.Hide(s.Read) }
+
 // Query selects samples.
 type Query struct {
 	MinTime, MaxTime int64 // ms, inclusive
 	Matchers         []*labels.Matcher
+}
+
+func (q Query) selector() string {
+	var parts []string
+	for _, m := range q.Matchers {
+		parts = append(parts, m.String())
+	}
+	return "{" + strings.Join(parts, ",") + "}"
 }
 
 func (q Query) proto() *prompb.Query {
@@ -253,11 +264,7 @@ func (s Server) Metadata(ctx context.Context) (map[string]*series.Metadata, erro
 
 // Names returns the sorted metric names of the matching series.
 func (s Server) Names(ctx context.Context, q Query) ([]string, error) {
-	var parts []string
-	for _, m := range q.Matchers {
-		parts = append(parts, m.String())
-	}
-	v := url.Values{"match[]": {"{" + strings.Join(parts, ",") + "}"}}
+	v := url.Values{"match[]": {q.selector()}}
 	if q.MinTime > 0 {
 		v.Set("start", strconv.FormatFloat(float64(q.MinTime)/1000, 'f', 3, 64))
 	}

@@ -9,10 +9,16 @@ import (
 	"github.com/minitrue/minitrue/cmd/internal/flow"
 )
 
+// Reader is a server with samples.
+type Reader interface {
+	Samples(ctx context.Context, q Query, emit func(*flow.Run) error) error
+	fmt.Stringer // its kind and address
+}
+
 // Source reads a time range from a server in windows. It repeats a window that fails; this is
 // harmless, because samples may be sent twice. Its positions are times.
 type Source struct {
-	Server Server
+	Server Reader
 	Query  Query
 	Window time.Duration
 	Tries  int                         // attempts for each window
@@ -24,7 +30,7 @@ type Source struct {
 // Name does not depend on the end of the range. So a later import with a later end reads only what
 // is new.
 func (s Source) Name() string {
-	return fmt.Sprintf("remote-read %s %s from %d", s.Server.Read, s.Query.Matchers, s.Query.MinTime)
+	return fmt.Sprintf("%s %s from %d", s.Server, s.Query.Matchers, s.Query.MinTime)
 }
 
 // Read reads the windows from a position on, oldest first.

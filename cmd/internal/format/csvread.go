@@ -215,6 +215,12 @@ func (x *csvReader) value(cell string) (v float64, ok bool, err error) {
 		}
 		cell = whole + "." + part
 	}
+	switch cell { // PostgreSQL writes t and f
+	case "t", "true", "True", "TRUE":
+		return 1, true, nil
+	case "f", "false", "False", "FALSE":
+		return 0, true, nil
+	}
 	v, err = parseFloat(cell)
 	return v, err == nil, nil
 }

@@ -49,6 +49,9 @@ type NoNumbers struct {
 	Empty int64    `json:"empty"` // cells
 	Text  int64    `json:"text"`  // cells and lines
 	First []string `json:"first"` // the first of these texts, with their places
+
+	Bad      int64  `json:"bad,omitempty"`       // lines that a node would refuse
+	FirstBad string `json:"first_bad,omitempty"` // the first of them, and the reason
 }
 
 const firstNoNumbers = 5 // enough for people
@@ -58,6 +61,24 @@ func (n *NoNumbers) Any() bool { return n != nil && n.Empty+n.Text > 0 }
 
 // add counts a place. at is the number of a line or row.
 func (n *NoNumbers) add(place string, at int64, text string) {
+	if n != nil && len(n.First) < firstNoNumbers {
+		place = fmt.Sprint(place, " ", at)
+	}
+	n.Add(place, text)
+}
+
+// Refuse counts a line that is wrong.
+func (n *NoNumbers) Refuse(text string, why error) {
+	if n == nil {
+		return
+	}
+	if n.Bad++; n.Bad == 1 {
+		n.FirstBad = fmt.Sprintf("%.200q: %v", text, why)
+	}
+}
+
+// Add counts a text at a place.
+func (n *NoNumbers) Add(place, text string) {
 	text = strings.TrimSpace(text)
 	switch {
 	case n == nil:
@@ -65,7 +86,7 @@ func (n *NoNumbers) add(place string, at int64, text string) {
 		n.Empty++
 	default:
 		if n.Text++; len(n.First) < firstNoNumbers {
-			n.First = append(n.First, fmt.Sprintf("%.60q in %s %d", text, place, at))
+			n.First = append(n.First, fmt.Sprintf("%.60q in %s", text, place))
 		}
 	}
 }
