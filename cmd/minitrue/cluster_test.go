@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
-	"net/http"
-	"net/url"
 	"strconv"
 	"strings"
 	"sync"
@@ -202,8 +200,11 @@ func TestClusterGrowsAndShrinks(t *testing.T) {
 			t.Errorf("%s owns %d partitions", m.Name, m.Partitions)
 		}
 	}
-	if resp, err := http.PostForm(nodes[0].url+"/api/v1/cluster/leave", url.Values{"node": {"n2"}}); err != nil || resp.StatusCode != http.StatusOK {
-		t.Fatalf("leave: %v %v", resp, err)
+	if out, err := tool(t, "ring", "leave", "--url", nodes[0].url, "--wait", "--ignore-unknown", "n2", "n9"); err != nil {
+		t.Fatal(out)
+	}
+	if s, err := nodes[0].cluster(""); err != nil || len(s.Nodes) != 3 {
+		t.Errorf("the tool has ended before the node has left: %+v, %v", s, err)
 	}
 	rest := []*node{nodes[0], nodes[2], nodes[3]}
 	untilActive(t, rest, 3)

@@ -25,6 +25,7 @@ type guardFlags struct {
 	demo   access.User   // the user of the simulated house
 	token  string        // password of demo
 	open   []string      // "http" and "mqtt" if they are open to the whole network on purpose
+	proxy  string        // see [access.GuardOptions]
 	closed bool          // others can reach this node, so HTTP is never open, even without users
 }
 

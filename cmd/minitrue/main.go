@@ -52,12 +52,15 @@ func command() *cobra.Command {
 		},
 	}
 	f.register(c.Flags())
-	// Underscores and dashes in names of flags mean the same.
-	c.SetGlobalNormalizationFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
-		return pflag.NormalizedName(strings.ReplaceAll(name, "_", "-"))
-	})
+	c.SetGlobalNormalizationFunc(dashes)
 	manual.Add(c)
+	c.AddCommand(addOnCommand())
 	return c
+}
+
+// dashes lets underscores and dashes in names of flags mean the same.
+func dashes(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+	return pflag.NormalizedName(strings.ReplaceAll(name, "_", "-"))
 }
 
 // begin prepares the process for a node. The context ends with the first signal.

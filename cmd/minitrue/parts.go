@@ -136,7 +136,7 @@ func openInbox(f *flags, log *slog.Logger, reg prometheus.Registerer) (*inbox.In
 
 // newFrontDoor returns the HTTP server with the paths for operators. They work from the start.
 func newFrontDoor(l net.Listener, f *flags, log *slog.Logger, reg *prometheus.Registry) *frontdoor.Server {
-	o := access.GuardOptions{Closed: f.closed, Anonymous: f.anonymous("http"), Hosts: f.hosts()}
+	o := access.GuardOptions{Closed: f.closed, Anonymous: f.anonymous("http"), Hosts: f.hosts(), Proxy: f.proxy}
 	if f.origin != nil {
 		o.Origin = f.origin.Regexp
 	}

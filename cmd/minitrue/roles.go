@@ -28,7 +28,7 @@ var paths = map[access.Role]string{
 		/api/v1/admin/tsdb/delete_series /api/v1/admin/tsdb/clean_tombstones /api/v1/admin/tsdb/snapshot
 		/api/v1/admin/tsdb/flush /api/v1/admin/tsdb/compact
 		/api/v1/cluster/leave /api/v1/cluster/forget /api/v1/cluster/remove /api/v1/cluster/settings
-		/api/v1/status/flags /api/v1/status/config
+		/api/v1/status/flags /api/v1/status/config /api/v1/status/checkup
 		/debug/pprof/ /debug/pprof/cmdline /debug/pprof/profile /debug/pprof/symbol /debug/pprof/trace`,
 }
 

@@ -2,11 +2,19 @@ package main
 
 import (
 	"cmp"
+	"math"
+	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/oklog/ulid/v2"
+	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/minitrue/minitrue/chunk/disk"
 	"github.com/minitrue/minitrue/chunk/store/view"
+	"github.com/minitrue/minitrue/cmd/internal/doctor"
+	"github.com/minitrue/minitrue/cmd/internal/login"
+	"github.com/minitrue/minitrue/cmd/internal/version"
 	"github.com/minitrue/minitrue/promql"
 )
 
@@ -51,4 +59,32 @@ func (g *graph) blocks() []promql.Block {
 		return cmp.Or(cmp.Compare(a.MinTime, b.MinTime), a.ULID.Compare(b.ULID))
 	})
 	return all
+}
+
+// facts describes this node for minitruectl doctor.
+func (g *graph) facts(f *flags, metrics prometheus.Gatherer) doctor.Facts {
+	status := g.store.Status(50)
+	facts := doctor.Facts{
+		Node: f.NodeID, Version: version.Number(), Quarantine: len(status.Quarantine), Observer: !f.ingests(),
+		Loopback: loopback(f.Listen) && !f.mqttReachable(), Open: f.AllowAnonymous, Broker: login.Hide(f.Broker),
+		DeviceLabel: f.DeviceLabel, LabelValues: map[string]int{}, Gauges: map[string]float64{},
+	}
+	facts.DataDir, _ = filepath.Abs(f.DataDir)
+	facts.DiskFree, facts.DiskSize, _ = disk.Room(f.DataDir)
+	if g.broker != nil {
+		facts.MQTT = slices.DeleteFunc([]string{f.MQTTListen, f.MQTTTLSListen}, func(a string) bool { return a == "none" || strings.HasSuffix(a, ":0") })
+	}
+	if g.backups != nil {
+		facts.Backup = new(g.backups.Status())
+	}
+	for _, label := range status.ValuesByLabel {
+		facts.LabelValues[label.Name] = label.Value
+	}
+	families, _ := metrics.Gather() // after an error, it still returns the others
+	for _, family := range families {
+		if m := family.Metric[0]; m.Gauge != nil && len(m.Label) == 0 && math.Abs(m.Gauge.GetValue()) <= math.MaxFloat64 {
+			facts.Gauges[family.GetName()] = m.Gauge.GetValue()
+		}
+	}
+	return facts
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/minitrue/minitrue/cmd/internal/backup"
 	"github.com/minitrue/minitrue/cmd/internal/cluster"
 	"github.com/minitrue/minitrue/cmd/internal/deviceinfo"
+	"github.com/minitrue/minitrue/cmd/internal/doctor"
 	"github.com/minitrue/minitrue/cmd/internal/frontdoor"
 	"github.com/minitrue/minitrue/cmd/internal/page"
 	"github.com/minitrue/minitrue/cmd/internal/version"
@@ -76,6 +77,7 @@ func wire(f *flags, s *store.Store, node *cluster.Node, others *replicate.Replic
 	node.Register(g.mux)
 	g.live = live.New(live.Options{Members: node.Gossip, Peers: node.Client, Logger: log, Registerer: reg})
 	g.live.Register(node.Door)
+	doctor.Handler{Own: func() doctor.Facts { return g.facts(f, reg) }, View: node.Gossip.View, Peers: node.Client}.Register(g.mux, node.Door)
 	g.mux.Handle("/ws", g.live)
 	if f.ingests() {
 		g.wireIngest(f, log, reg)

@@ -5,6 +5,7 @@
 //	minitruectl wal dump|repair   show or repair the write-ahead log
 //	minitruectl block inspect     describe a block
 //	minitruectl health            check whether a node is ready
+//	minitruectl doctor            look for problems, and say what helps
 //	minitruectl password          create a user for the file of --config
 //	minitruectl verify            check a data folder for damage
 //	minitruectl backup            back up a data folder; list, verify, prune

@@ -7,6 +7,7 @@ import (
 	"os/signal"
 	"strings"
 	"syscall"
+	_ "time/tzdata" // images and Windows have no time zones of their own
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -45,6 +46,7 @@ func newRoot() *cobra.Command {
 		newCorrect(),
 		newRing(),
 		newHealth(),
+		newDoctor(),
 		newPassword(),
 		newVerify(),
 		newBackup(),

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/minitrue/minitrue/chunk/throttle"
 	"github.com/minitrue/minitrue/cmd/internal/table"
 )
 
@@ -71,9 +73,9 @@ func newRing() *cobra.Command {
 	k := &clusterClient{}
 	c := group("ring", "Look at a cluster and change it",
 		k.status(),
-		k.change("leave NODE", "Move a node's data to the others, and then let it go", "leave"),
+		k.leave(),
 		k.remove(),
-		k.change("forget NODE", "Take a dead node out: the others make the copies that it had", "forget"),
+		k.forget(),
 		k.set(),
 		newRingKey(),
 	)
@@ -102,13 +104,48 @@ func (k *clusterClient) status() *cobra.Command {
 	return c
 }
 
-func (k *clusterClient) change(use, short, path string) *cobra.Command {
+func (k *clusterClient) leave() *cobra.Command {
+	var wait, gone bool
+	c := &cobra.Command{
+		Use:   "leave NODE...",
+		Short: "Move the data of nodes to the others, and then let them go",
+		Args:  cobra.MinimumNArgs(1),
+		RunE: func(c *cobra.Command, nodes []string) (err error) {
+			if gone {
+				nodes, err = k.members(c.Context(), nodes)
+			}
+			for i := 0; i < len(nodes) && err == nil; i++ {
+				err = k.post(c, "leave", url.Values{"node": {nodes[i]}})
+			}
+			for wait && len(nodes) > 0 && err == nil {
+				if err = throttle.Sleep(c.Context(), time.Second); err == nil {
+					nodes, err = k.members(c.Context(), nodes)
+				}
+			}
+			return err
+		},
+	}
+	c.Flags().BoolVar(&wait, "wait", false, "end only when the nodes have left; --url must be a node that stays")
+	c.Flags().BoolVar(&gone, "ignore-unknown", false, "skip nodes that are not in the cluster, for scripts that may run twice")
+	return c
+}
+
+// members returns those of the names or IDs that are in the cluster.
+func (k *clusterClient) members(ctx context.Context, nodes []string) ([]string, error) {
+	var r ring
+	err := k.ask(ctx, http.MethodGet, "/api/v1/cluster", nil, &r)
+	return slices.DeleteFunc(nodes, func(node string) bool {
+		return !slices.ContainsFunc(r.Nodes, func(m member) bool { return m.Name == node || m.ID == node })
+	}), err
+}
+
+func (k *clusterClient) forget() *cobra.Command {
 	return &cobra.Command{
-		Use:   use,
-		Short: short,
+		Use:   "forget NODE",
+		Short: "Take a dead node out: the others make the copies that it had",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			return k.post(c, path, url.Values{"node": args})
+			return k.post(c, "forget", url.Values{"node": args})
 		},
 	}
 }

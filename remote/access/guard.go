@@ -19,6 +19,7 @@ type GuardOptions struct {
 	Closed    bool           // nobody may come in without users; otherwise everybody may
 	Anonymous bool           // everybody may come in, even if there are users
 	Hosts     []string       // names of this node, besides names that no site on the internet can have
+	Proxy     string         // IP of a proxy with its own login; its requests have the role admin
 	Origin    *regexp.Regexp // pages of these origins may read; nil means none
 }
 
@@ -57,6 +58,9 @@ func (g *Guard) Admit(w http.ResponseWriter, r *http.Request, needed Role) (name
 		httputil.SetCORS(w, g.o.Origin, r) // a preflight request: browsers send it without the login
 		w.WriteHeader(http.StatusNoContent)
 		return "", false
+	}
+	if g.o.Proxy != "" && Host(r.RemoteAddr) == g.o.Proxy {
+		return "", true
 	}
 	if g.open() {
 		return "", g.known(w, r) // any login is accepted

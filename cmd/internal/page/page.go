@@ -51,11 +51,12 @@ func index(deviceLabel string) []byte {
 	return bytes.Replace(text, []byte("DEVICE_LABEL"), []byte(html.EscapeString(deviceLabel)), 1)
 }
 
-// policy allows what the page itself has, and nothing else. uPlot sets styles from its script.
+// policy allows what the page itself has, and nothing else. uPlot sets styles from its script. Home
+// Assistant shows the page in a frame of the same origin.
 func policy(index []byte) string {
 	_, rest, _ := bytes.Cut(index, []byte(`<script type="importmap">`))
 	imports, _, _ := bytes.Cut(rest, []byte("</script>"))
 	sum := sha256.Sum256(imports)
-	return fmt.Sprintf("default-src 'self'; script-src 'self' 'sha256-%s'; style-src 'self' 'unsafe-inline'; frame-ancestors 'none'",
+	return fmt.Sprintf("default-src 'self'; script-src 'self' 'sha256-%s'; style-src 'self' 'unsafe-inline'; frame-ancestors 'self'",
 		base64.StdEncoding.EncodeToString(sum[:]))
 }
