@@ -63,7 +63,7 @@ func readYAML(t *testing.T, path string, into any) {
 
 func readCompose(t *testing.T) (c compose) {
 	t.Helper()
-	readYAML(t, "compose.yaml", &c)
+	readYAML(t, "compose.demo.yaml", &c)
 	for _, name := range []string{"minitrue", "mosquitto", "sensors", "prometheus", "grafana"} {
 		if _, ok := c.Services[name]; !ok {
 			t.Fatalf("no service %s", name)
@@ -150,7 +150,7 @@ func checkURL(t *testing.T, c compose, who, raw, port string) {
 		return
 	}
 	if _, ok := c.Services[u.Hostname()]; !ok || u.Port() != port {
-		t.Errorf("%s asks %s: want a service of compose.yaml and port %s", who, raw, port)
+		t.Errorf("%s asks %s: want a service of compose.demo.yaml and port %s", who, raw, port)
 	}
 }
 
@@ -271,7 +271,7 @@ func TestMosquitto(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !strings.Contains(string(b), "\nlistener 1883\n") || !strings.Contains(string(b), "\npersistence_location /mosquitto/data/\n") {
-		t.Fatalf("the port or the folder is not the one of compose.yaml:\n%s", b)
+		t.Fatalf("the port or the folder is not the one of compose.demo.yaml:\n%s", b)
 	}
 	bin := programtest.Find(t, "mosquitto")
 	l, err := net.Listen("tcp", "127.0.0.1:0")

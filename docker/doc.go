@@ -1,3 +1,9 @@
-// Package docker holds the image of a node (Dockerfile) and a compose.yaml that runs one among Mosquitto, Prometheus,
-// Grafana and simulated sensors. There is no code here but its test: every flag, port and path in those files exists.
+// Package docker has the ways to install a node. Its only code is the tests that run them.
+//
+//	packaging           .deb and .rpm
+//	release             makes the image of a release; Dockerfile makes one from source
+//	compose.yaml        one node for a home, or three for a hall
+//	compose.demo.yaml   a node among Mosquitto, Prometheus, Grafana and simulated sensors
+//	homeassistant       the add-on
+//	helm                the chart for Kubernetes
 package docker

@@ -178,7 +178,7 @@ func TestDockerfile(t *testing.T) {
 func checkRun(t *testing.T, final stage) {
 	t.Helper()
 	bins := binaries(t)
-	argv := append(list(t, final.find("ENTRYPOINT")), list(t, final.find("CMD"))...)
+	argv := list(t, final.find("ENTRYPOINT"))
 	checkFlags(t, bins, argv)
 	if v := final.find("VOLUME"); len(v) != 1 || value(argv, "data-dir") != v[0] {
 		t.Errorf("the data folder is %q, the volume %q", value(argv, "data-dir"), v)

@@ -16,6 +16,8 @@ jobs:
       options: --privileged # tests make networks of their own
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the tests build the last release
       - run: apt-get update && apt-get install -y --no-install-recommends npm
       - run: git config --global --add safe.directory "$PWD" # go build asks git for the commit
       - run: .ci/run
@@ -35,3 +37,8 @@ jobs:
       - run: gh release create "$GITHUB_REF_NAME" dist/* --notes "See CHANGELOG.md"
         env:
           GH_TOKEN: ${{ github.token }}
+      - run: |
+          echo "$TOKEN" | docker login --username minitrue --password-stdin
+          skopeo copy --all oci-archive:dist/minitrue-"$GITHUB_REF_NAME"-oci.tar docker://minitrue/minitrue:"$GITHUB_REF_NAME"
+        env:
+          TOKEN: ${{ secrets.REGISTRY_TOKEN }}

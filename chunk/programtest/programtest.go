@@ -48,6 +48,16 @@ func Modules(t testing.TB, name string) (folder string) {
 	return folder
 }
 
+// ContainerTools returns the folder with Compose, Helm and Kubernetes, or skips the test. Debian
+// lacks them, so even CI may do without.
+func ContainerTools(t testing.TB) (folder string) {
+	t.Helper()
+	if folder = os.Getenv(variable("container-tools")); folder == "" {
+		t.Skipf("%s names no folder with Compose, Helm and Kubernetes: .ci/run installs them", variable("container-tools"))
+	}
+	return folder
+}
+
 func missing(t testing.TB, name string) {
 	t.Helper()
 	if os.Getenv("CI") == "true" {

@@ -34,6 +34,10 @@ type memoryFlags struct {
 // leastMemory is enough for a node with a few thousand series.
 const leastMemory = 64 << 20
 
+// leastHeap has room for queries beside the parts of a fixed size. The program itself takes 7 MiB,
+// and a flush and a merge take 12 MiB each.
+const leastHeap = 72 << 20
+
 func (f *memoryFlags) register(s *pflag.FlagSet) {
 	s.StringVar(&f.Memory, "memory", "", "how much memory the node may use, such as 2GB (default: half of what the machine has, or the container's limit allows)")
 }
@@ -76,7 +80,7 @@ func available() int64 {
 // holds the most ends.
 func (f *flags) limitHeap(log *slog.Logger, reg prometheus.Registerer) {
 	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(max(f.memory-2*max(f.memtableSize, f.memtableMost)-2*f.seriesMemory, f.memory/4))
+		debug.SetMemoryLimit(max(f.memory-2*max(f.memtableSize, f.memtableMost)-2*f.seriesMemory, f.memory/4, leastHeap))
 	}
 	limit := debug.SetMemoryLimit(-1)
 	metrics := promauto.With(reg)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/url"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -60,12 +61,19 @@ func (w *writer) run(ctx context.Context) {
 }
 
 func (w *writer) connect() (net.Conn, error) {
-	conn, err := net.Dial("tcp", w.broker)
+	broker, err := url.Parse("tcp://" + w.broker) // it may have a login
+	if err != nil {
+		return nil, err
+	}
+	conn, err := net.Dial("tcp", broker.Host)
 	if err != nil {
 		return nil, err
 	}
 	hello := packets.NewControlPacket(packets.Connect).(*packets.ConnectPacket)
 	hello.ProtocolName, hello.ProtocolVersion, hello.CleanSession, hello.ClientIdentifier = "MQTT", 4, true, w.device
+	if password, ok := broker.User.Password(); ok {
+		hello.UsernameFlag, hello.Username, hello.PasswordFlag, hello.Password = true, broker.User.Username(), true, []byte(password)
+	}
 	if err = conn.SetDeadline(time.Now().Add(silence)); err == nil {
 		if err = hello.Write(conn); err == nil {
 			_, err = packets.ReadPacket(conn) // CONNACK

@@ -1,6 +1,7 @@
 package packaging
 
 import (
+	"cmp"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -26,8 +27,11 @@ func TestDebianPackage(t *testing.T) {
 	programs, packages := t.TempDir(), t.TempDir()
 	run(t, "go", "build", "-ldflags", "-s -w", "-o", programs, "./cmd/minitrue", "./cmd/minitruectl")
 	t.Setenv("PACKAGERS", "deb")
-	for _, version := range []string{"v1.0.0", "v1.0.1"} {
-		run(t, "docker/packaging/pack.sh", programs, runtime.GOARCH, version, packages)
+	older := t.TempDir() // with the node of the last release, if there is one
+	run(t, "cp", programs+"/minitruectl", older)
+	run(t, "cp", cmp.Or(os.Getenv("MINITRUE_OLD"), programs+"/minitrue"), older+"/minitrue")
+	for version, from := range map[string]string{"v1.0.0": older, "v1.0.1": programs} {
+		run(t, "docker/packaging/pack.sh", from, runtime.GOARCH, version, packages, programs)
 	}
 	files, err := filepath.Glob(packages + "/*.deb")
 	if err != nil || len(files) != 2 {

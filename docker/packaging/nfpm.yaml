@@ -19,6 +19,7 @@ contents:
   - {src: docker/packaging/minitrue.service, dst: /usr/lib/systemd/system/minitrue.service, file_info: &readable {mode: 0o644}}
   - {src: docker/packaging/minitrue.yml, dst: /etc/minitrue/minitrue.yml, type: config|noreplace, file_info: {mode: 0o640, group: minitrue}}
   - {src: docker/packaging/minitrue.env, dst: /etc/minitrue/minitrue.env, type: config|noreplace, file_info: {mode: 0o600}}
+  - {src: docs/minitrue.schema.json, dst: /usr/share/minitrue/minitrue.schema.json, file_info: *readable}
   - {dst: /var/lib/minitrue, type: dir, file_info: {mode: 0o750, owner: minitrue, group: minitrue}}
   - {src: "${PAGES}/man/*.1", dst: /usr/share/man/man1/, expand: true, file_info: *readable}
   - {src: "${PAGES}/bash/*", dst: /usr/share/bash-completion/completions/, expand: true, file_info: *readable}

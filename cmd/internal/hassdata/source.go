@@ -43,11 +43,12 @@ func Read(ctx context.Context, path string, o Options, from int64, emit format.E
 		return err
 	}
 	defer db.Close()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	r := &reader{o: o, db: db, entities: map[int64]string{}, shapes: map[shapeKey]shape{}, c: influxdata.NewConverter(o.Options), emit: emit, mark: mark}
 	if err := r.prepare(ctx); err != nil {
 		return fmt.Errorf("cannot read %s as a database of Home Assistant 2023.4 or later: %w", path, err)
 	}
-	defer r.attributes.Close()
 	if from < firstState {
 		if err := r.statistics(ctx, from); err != nil {
 			return fmt.Errorf("statistics of %s: %w", path, err)
@@ -68,8 +69,13 @@ func (r *reader) prepare(ctx context.Context) error {
 		r.entities[id] = name
 		return nil
 	})
+	if err != nil {
+		return err
+	}
+	// Without a transaction, each lookup would lock the file. It ends with ctx.
+	tx, err := r.db.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})
 	if err == nil {
-		r.attributes, err = r.db.PrepareContext(ctx, `SELECT ifnull(shared_attrs, '{}') FROM state_attributes WHERE attributes_id = ?`)
+		r.attributes, err = tx.PrepareContext(ctx, `SELECT ifnull(shared_attrs, '{}') FROM state_attributes WHERE attributes_id = ?`)
 	}
 	return err
 }

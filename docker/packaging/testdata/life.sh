@@ -40,18 +40,18 @@ if command -v systemd-analyze; then
 	[ -z "$said" ] || fail "systemd-analyze: $said"
 fi
 [ -L /etc/systemd/system/multi-user.target.wants/minitrue.service ] || ! command -v systemctl || fail "it does not start with the machine"
-minitrue --version
 start
-curl -sS http://127.0.0.1:8080/api/v1/import/prometheus --data-binary "$reading 21.5"
+printf '%s 21.5\n# EOF\n' "$reading" | minitruectl import openmetrics
 has
-! curl -s http://192.168.1.5:8080/-/ready || fail "others in the network reach a node without users"
 stop
 
 echo '# changed' >>/etc/minitrue/minitrue.yml
 install /packages/minitrue_1.0.1_*.deb
 grep '# changed' /etc/minitrue/minitrue.yml
+minitrue --version
 start
 has
+! curl -s http://192.168.1.5:8080/-/ready || fail "others in the network reach a node without users"
 stop
 
 dpkg --remove minitrue

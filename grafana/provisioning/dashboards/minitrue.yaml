@@ -5,5 +5,5 @@ providers:
     type: file
     allowUiUpdates: false
     options:
-      # compose.yaml mounts grafana/dashboards here.
+      # compose.demo.yaml mounts grafana/dashboards here.
       path: /var/lib/grafana/dashboards
