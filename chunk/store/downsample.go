@@ -24,14 +24,27 @@ func (s *Store) downsampled(metas []block.Meta, m block.Meta, before int64, c re
 	}
 	step := s.o.Downsample[level].Step.Milliseconds()
 	made := slices.DeleteFunc(slices.Clone(metas), func(m block.Meta) bool { return m.Resolution != step })
-	made = append(made, block.Meta{Origin: block.Origin{Covers: s.doneDays(step, c.Least(level+1))}})
+	made = append(made, block.Meta{Origin: block.Origin{Covers: s.doneDays(metas, level, c)}})
 	return compact.Covered(made, block.Coverage{Start: m.MinTime - 1, End: min(m.MaxTime, before-1), Generation: m.Generation})
 }
 
-// doneDays returns the days for which a resolution needs no buckets: days without samples, and days
-// that its retention no longer keeps.
-func (s *Store) doneDays(step, kept int64) []block.Coverage {
-	return append(slices.Clip(s.emptyDays(step)), block.Coverage{Start: math.MinInt64, End: kept, Generation: math.MaxUint64})
+// doneDays returns the days for which the ith resolution needs no buckets: days without samples,
+// and days that its retention no longer keeps. The next resolution is made from this one. So an
+// expired day is done only when the next resolution is done with it too.
+func (s *Store) doneDays(metas []block.Meta, i int, c retention.Cuts) []block.Coverage {
+	expired := []block.Coverage{{Start: math.MinInt64, End: math.MaxInt64, Generation: math.MaxUint64}}
+	if i+1 < len(s.o.Downsample) {
+		expired = s.doneDays(metas, i+1, c)
+		for _, m := range metas {
+			if m.Resolution == s.o.Downsample[i+1].Step.Milliseconds() {
+				expired = append(expired, m.Covers...)
+			}
+		}
+	}
+	for j := range expired {
+		expired[j].End = min(expired[j].End, c.Least(i+1))
+	}
+	return append(expired, s.emptyDays(s.o.Downsample[i].Step.Milliseconds())...)
 }
 
 // emptyDays returns the days without samples in the partitions that this node owns. The caller
@@ -54,7 +67,7 @@ func (s *Store) downsample(ctx context.Context, now int64, o compact.Options, sh
 		to := r.Step.Milliseconds()
 		own := o
 		own.MaxRange = cmp.Or(o.MaxRange, p.Span(c, i+1, now))
-		jobs := compact.PlanDownsample(metas, now, from, to, s.doneDays(to, c.Least(i+1)), own)
+		jobs := compact.PlanDownsample(metas, now, from, to, s.doneDays(metas, i, c), own)
 		from = to
 		if len(jobs) == 0 {
 			continue
@@ -64,11 +77,12 @@ func (s *Store) downsample(ctx context.Context, now int64, o compact.Options, sh
 	return false, nil
 }
 
-func (s *Store) downsampleJob(ctx context.Context, job compact.DownsampleJob, share float64) error {
+// downsampleJob does a job. Its sources are blocks of the store, or received ones.
+func (s *Store) downsampleJob(ctx context.Context, job compact.DownsampleJob, share float64, received ...*block.Block) error {
 	v := s.view()
 	defer v.Close()
 	v.ReleaseMemory()
-	meta, err := compact.Downsample(ctx, job, slices.Concat(v.Blocks, v.Coarse), s.blocksDir(), compact.MergeOptions{
+	meta, err := compact.Downsample(ctx, job, slices.Concat(v.Blocks, v.Coarse, received), s.blocksDir(), compact.MergeOptions{
 		Writer: block.WriterOptions{FS: s.o.FS}, Share: share, Seq: v.Seq, Deleted: v.DeletedOf, Keep: v.Own,
 	})
 	var old []ulid.ULID
