@@ -50,6 +50,28 @@ func PlanDownsample(metas []block.Meta, now int64, from, to int64, empty []block
 	return p.jobs()
 }
 
+// PlanReceived returns the jobs that add a downsampled block of another node to the own ones. A day
+// keeps its generation, and a new day has 0. So the own samples of each day still get their turn.
+func PlanReceived(metas []block.Meta, received block.Meta) (jobs []DownsampleJob) {
+	add := func(old ulid.ULID, days []block.Coverage) {
+		if len(days) > 0 {
+			jobs = append(jobs, DownsampleJob{Resolution: received.Resolution, Days: days, Sources: []ulid.ULID{received.ULID}, Old: old})
+		}
+	}
+	rest := slices.Clone(received.Covers)
+	for i := range rest {
+		rest[i].Generation = 0
+	}
+	for _, m := range metas {
+		if m.Resolution == received.Resolution {
+			add(m.ULID, without(m.Covers, without(m.Covers, rest))) // the days that both have
+			rest = without(rest, m.Covers)
+		}
+	}
+	add(ulid.ULID{}, rest)
+	return jobs
+}
+
 type downPlanner struct {
 	Options
 	now     int64

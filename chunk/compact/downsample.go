@@ -34,11 +34,14 @@ func Downsample(ctx context.Context, job DownsampleJob, open []*block.Block, roo
 		case meta.ULID == job.Old:
 			d.old = len(d.ins)
 			origin.Parents = []ulid.ULID{meta.ULID}
+			origin.Generation = max(origin.Generation, meta.Generation)
 			origin.Level = meta.Level + 1
 			origin.Covers = JoinCoverage(without(meta.Covers, job.Days), job.Days)
 		case slices.Contains(job.Sources, meta.ULID):
 			in.mint, in.maxt = job.Days[0].Start+1, job.Days[len(job.Days)-1].End
-			origin.Generation = max(origin.Generation, meta.Generation)
+			if meta.Resolution != job.Resolution { // a received block counts the flushes of another node
+				origin.Generation = max(origin.Generation, meta.Generation)
+			}
 		default:
 			continue
 		}

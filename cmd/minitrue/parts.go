@@ -77,7 +77,7 @@ func newCluster(f *flags, s *store.Store, log *slog.Logger, reg prometheus.Regis
 			Observer: f.Mode == "query", Replaces: f.Replaces, Replication: f.Replication, Consistency: f.Consistency,
 			Peer: net.JoinHostPort(f.Advertise, strconv.Itoa(f.PeerPort)), HTTP: net.JoinHostPort(f.Advertise, strconv.Itoa(f.Port)),
 		},
-		TLS: f.tls, HintBytes: f.hintSize, Memory: f.writeMemory, Limits: f.labelLimits(), DeviceLabel: f.DeviceLabel,
+		Downsamples: len(f.downsample) > 0, TLS: f.tls, HintBytes: f.hintSize, Memory: f.writeMemory, Limits: f.labelLimits(), DeviceLabel: f.DeviceLabel,
 		Evaluate: vector.AnswererOptions{MaxSamples: f.QueryMaxSamples, Concurrency: f.QueryConcurrency, Timeout: f.QueryTimeout},
 		Logger:   log, Registerer: reg,
 	}

@@ -105,7 +105,10 @@ func (r *Repairer) copyFrom(ctx context.Context, v *shard.View, m shard.Member, 
 		}
 		r.addProgress(slab.Len(), count)
 	}
-	return nil
+	if r.o.Buckets == nil {
+		return nil
+	}
+	return r.o.Buckets(ctx, m, parts, w.guard)
 }
 
 func (r *Repairer) addProgress(partitions int, count bool) {

@@ -83,6 +83,9 @@ type Options struct {
 	// Oldest returns the time (ms) before which retention may have dropped samples here; nil means
 	// that retention drops nothing.
 	Oldest func() int64
+	// Buckets copies the downsampled data of partitions from a peer. It makes each change within
+	// guard. nil means that there is no such data.
+	Buckets func(ctx context.Context, m shard.Member, parts *shard.Set, guard func(change func() error) error) error
 	// Hints reports whether this node holds hints that it will send to the given node; nil means
 	// never.
 	Hints func(node string) bool

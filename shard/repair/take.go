@@ -158,7 +158,7 @@ func (w *walk) fetch(ctx context.Context, parts *shard.Set, ids []series.ID, rs 
 func (w *walk) store(ctx context.Context, b *series.Batch) error {
 	r := w.r
 	_, bytes := weigh(b)
-	if err := w.append(ctx, b); err != nil {
+	if err := w.guard(func() error { return r.store.AppendMissing(ctx, b) }); err != nil {
 		return err
 	}
 	samples, _ := weigh(b) // without the samples that were stored already
@@ -185,11 +185,12 @@ func (w *walk) store(ctx context.Context, b *series.Batch) error {
 	return nil
 }
 
-func (w *walk) append(ctx context.Context, b *series.Batch) error {
+// guard makes a change, unless a delete was applied since the walk began.
+func (w *walk) guard(change func() error) error {
 	w.r.deleting.RLock()
 	defer w.r.deleting.RUnlock()
 	if err := w.current(); err != nil {
 		return err
 	}
-	return w.r.store.AppendMissing(ctx, b)
+	return change()
 }

@@ -42,6 +42,7 @@ type Options struct {
 	Memory      *budget.Memory // for samples in flight
 	Limits      series.Limits
 	DeviceLabel string
+	Downsamples bool                   // the store keeps statistics of old data
 	Evaluate    vector.AnswererOptions // for evaluations that other nodes ask for; without Logger
 	Logger      *slog.Logger
 	Registerer  prometheus.Registerer
@@ -116,6 +117,7 @@ func (n *Node) connect() {
 	n.repair = repair.New(s, n.Gossip, repair.NewClient(n.Client, reg), n.Reader, repair.Options{
 		Sources:  n.held.sources,
 		Deletes:  n.Deleter.Digest,
+		Buckets:  n.copyBuckets,
 		Oldest:   s.Oldest,
 		Gained:   n.Gossip.Copied,
 		Restored: n.copying, Recovered: n.recovered,
@@ -130,6 +132,7 @@ func (n *Node) connect() {
 	o.Evaluate.Logger = log
 	answerer := vector.NewAnswerer(s, o.Evaluate)
 	replica.NewHandlers(s, n.Gossip, replica.Options{DeviceLabel: o.DeviceLabel, Evaluate: answerer.Evaluate, Restored: n.restored.Load, Logger: log}).Register(n.Door)
+	n.Door.Handle(pathBuckets, http.HandlerFunc(n.sendBuckets))
 	n.Deleter.Register(n.Door)
 	n.repair.Register(n.Door)
 	n.server = peerServer(n.Door, deadline.Default)
