@@ -1,5 +1,5 @@
-// Package addon has what a node needs to run as an add-on of Home Assistant: its options, the broker
-// that the Supervisor names, and data that the Supervisor can back up while the node runs.
+// Package addon lets a node run as an add-on of Home Assistant. It reads the options, and asks the
+// Supervisor for the broker. The Supervisor can back up the data while the node runs.
 //
 //	/data/options.json   the Supervisor writes it
 //	/data/live           the data folder of the running node; backups leave it out

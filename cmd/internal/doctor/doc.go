@@ -1,4 +1,4 @@
-// Package doctor finds what is wrong with a node or a cluster, and says what helps.
+// Package doctor finds the problems of a node or a cluster. Each comes with a remedy.
 //
 //	minitruectl doctor ──▶ one node ──▶ each node: its Facts, and the nodes that it cannot reach
 //	        └── Checkup ──▶ Examine ──▶ findings

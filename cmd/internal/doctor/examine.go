@@ -148,7 +148,11 @@ func (e *examination) labels(f Facts) {
 	most := max(1000, 10*f.LabelValues[f.DeviceLabel], 10*f.LabelValues["instance"])
 	for _, name := range slices.Sorted(maps.Keys(f.LabelValues)) {
 		if n := f.LabelValues[name]; n > most && name != "__name__" {
-			e.problem(fmt.Sprintf("The label %q has %d values.", name, n),
+			report := e.note // it may name the senders
+			if n > 10*most {
+				report = e.problem
+			}
+			report(fmt.Sprintf("The label %q has %d values.", name, n),
 				"Each value is a new series and takes memory. Find the sender, and let it drop the label.",
 				fmt.Sprintf("curl -s '%s/api/v1/series?limit=5&match%%5B%%5D=%s'", e.URL, url.QueryEscape(fmt.Sprintf(`{%q!=""}`, name))))
 		}

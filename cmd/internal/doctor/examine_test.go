@@ -30,7 +30,8 @@ func TestExamine(t *testing.T) {
 		{`{"backup":{"backup":{"due":"2026-01-01T00:00:00Z"}}}`, "12h0m0s late", true},
 		{`{"backup":{"trial":{"error":"damaged"}}}`, "cannot restore", true},
 		{`{"label_values":{"device_id":50000,"serial":50000}}`, "", false},
-		{`{"label_values":{"device_id":50,"__name__":2000,"id":2000}}`, `"id" has 2000`, true},
+		{`{"label_values":{"device_id":50,"__name__":2000,"id":2000}}`, `"id" has 2000`, false},
+		{`{"label_values":{"id":20000}}`, `"id" has 20000`, true},
 	} {
 		var nodes []Facts
 		if json.Unmarshal([]byte("["+healthy+","+healthy+"]"), &nodes) != nil || json.Unmarshal([]byte(row.change), &nodes[1]) != nil {
