@@ -50,6 +50,8 @@ require (
 	modernc.org/sqlite v1.63.0
 )
 
+require github.com/linkedin/goavro/v2 v2.15.0
+
 require (
 	cel.dev/expr v0.25.2 // indirect
 	cloud.google.com/go v0.123.0 // indirect

@@ -54,24 +54,7 @@ func chunkSchema() ([]format.SchemaElement, []parquet.Column) {
 		parquet.UnsignedLeaf("stale", 32), parquet.UnsignedLeaf("encoding", 8),
 		parquet.PlainLeaf("times", format.ByteArray), parquet.PlainLeaf("data", format.ByteArray),
 	}
-	return s, leaves(s[1:])
-}
-
-// leaves returns the columns of a flat schema.
-func leaves(elements []format.SchemaElement) []parquet.Column {
-	cols := make([]parquet.Column, len(elements))
-	for i, e := range elements {
-		cols[i] = parquet.Column{Path: []string{e.Name}, Type: e.Type.V}
-		switch e.Type.V {
-		case format.Int32:
-			cols[i].Width = 4
-		case format.Int64, format.Double:
-			cols[i].Width = 8
-		case format.FixedLenByteArray:
-			cols[i].Width = int(e.TypeLength.V)
-		}
-	}
-	return cols
+	return s, parquet.Leaves(s[1:])
 }
 
 // rowWriter writes chunks.parquet.
@@ -197,7 +180,7 @@ func (w *rowWriter) flush() error {
 			return err
 		}
 	}
-	if err := w.DictColumn(w.times.plain, len(w.times.place), w.times.places, nil, w.n); err != nil {
+	if err := w.DictColumn(format.Statistics{}, w.times.plain, len(w.times.place), w.times.places, nil, w.n); err != nil {
 		return err
 	}
 	w.endPage()

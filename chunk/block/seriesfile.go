@@ -4,8 +4,6 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/parquet-go/parquet-go/deprecated"
-	"github.com/parquet-go/parquet-go/encoding/thrift"
 	"github.com/parquet-go/parquet-go/format"
 
 	"github.com/minitrue/minitrue/chunk/block/file"
@@ -33,17 +31,8 @@ const (
 )
 
 func seriesSchema() ([]format.SchemaElement, []parquet.Column) {
-	mapOf := format.SchemaElement{
-		Name: "labels", RepetitionType: thrift.New(format.Required), NumChildren: thrift.New[int32](1),
-		ConvertedType: thrift.New(deprecated.Map), LogicalType: format.LogicalType{Value: &format.MapType{}},
-	}
-	kv := format.SchemaElement{Name: "key_value", RepetitionType: thrift.New(format.Repeated), NumChildren: thrift.New[int32](2)}
 	flat := []format.SchemaElement{parquet.UnsignedLeaf("series", 32), parquet.UnsignedLeaf("partition", 16), parquet.StringLeaf("metric")}
-	cols := append(leaves(flat),
-		parquet.Column{Path: []string{"labels", "key_value", "key"}, Type: format.ByteArray},
-		parquet.Column{Path: []string{"labels", "key_value", "value"}, Type: format.ByteArray})
-	s := append([]format.SchemaElement{parquet.Root(4)}, flat...)
-	return append(s, mapOf, kv, parquet.StringLeaf("key"), parquet.StringLeaf("value")), cols
+	return parquet.WithLabels(flat)
 }
 
 // dictionary collects the distinct strings of a column in a row group. It knows a string by its
@@ -148,7 +137,7 @@ func (w *seriesWriter) flush() error {
 	if err := w.strings(&w.metric, nil, w.n); err != nil {
 		return err
 	}
-	w.levels = appendLevels(appendLevels(w.levels[:0], w.repetition), w.definition)
+	w.levels = parquet.AppendLevels(parquet.AppendLevels(w.levels[:0], w.repetition), w.definition)
 	for _, d := range []*dictionary{&w.key, &w.value} {
 		if err := w.strings(d, w.levels, len(w.repetition)); err != nil {
 			return err
@@ -163,17 +152,9 @@ func (w *seriesWriter) flush() error {
 
 // strings writes the next column.
 func (w *seriesWriter) strings(d *dictionary, levels []byte, rows int) error {
-	err := w.DictColumn(d.plain, len(d.used), d.values, levels, rows)
+	err := w.DictColumn(format.Statistics{}, d.plain, len(d.used), d.values, levels, rows)
 	d.reset()
 	return err
-}
-
-// appendLevels encodes levels of 0 and 1 for a data page of version 1.
-func appendLevels(dst []byte, levels []uint32) []byte {
-	at := len(dst)
-	dst = parquet.AppendHybrid(append(dst, 0, 0, 0, 0), levels, 1)
-	binary.LittleEndian.PutUint32(dst[at:], uint32(len(dst)-at-4))
-	return dst
 }
 
 func (w *seriesWriter) finish() (file.Meta, error) {

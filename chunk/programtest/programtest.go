@@ -48,12 +48,12 @@ func Modules(t testing.TB, name string) (folder string) {
 	return folder
 }
 
-// ContainerTools returns the folder with Compose, Helm and Kubernetes, or skips the test. Debian
+// Conda returns the folder with Compose, Helm, Kubernetes and PyIceberg, or skips the test. Debian
 // lacks them, so even CI may do without.
-func ContainerTools(t testing.TB) (folder string) {
+func Conda(t testing.TB) (folder string) {
 	t.Helper()
-	if folder = os.Getenv(variable("container-tools")); folder == "" {
-		t.Skipf("%s names no folder with Compose, Helm and Kubernetes: .ci/run installs them", variable("container-tools"))
+	if folder = os.Getenv(variable("conda")); folder == "" {
+		t.Skipf("%s names no folder with programs from conda-forge: .ci/run installs them", variable("conda"))
 	}
 	return folder
 }

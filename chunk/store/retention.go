@@ -2,6 +2,7 @@ package store
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/minitrue/minitrue/chunk/block"
@@ -41,6 +42,12 @@ func (s *Store) Keeps(key []byte) time.Duration {
 func (s *Store) Oldest() int64 {
 	_, c := s.kept()
 	return max(0, c.Least(0))
+}
+
+// Expiring reports whether the retention of some series ends between two times (ms).
+func (s *Store) Expiring(from, to int64) bool {
+	_, c := s.kept()
+	return slices.ContainsFunc(c, func(levels []int64) bool { return from < levels[0] && levels[0] < to })
 }
 
 // kept returns the retention of this moment.

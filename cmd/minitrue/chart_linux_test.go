@@ -18,10 +18,10 @@ import (
 func startKubernetes(t *testing.T) string {
 	t.Helper()
 	dir, etcd, port := t.TempDir(), fmt.Sprint("http://127.0.0.1:", ports.Next(t)), strconv.Itoa(ports.Next(t))
-	proc.Start(t, programtest.ContainerTools(t)+"/etcd", "--data-dir", dir+"/etcd", "--listen-client-urls", etcd, "--advertise-client-urls", etcd,
+	proc.Start(t, programtest.Conda(t)+"/etcd", "--data-dir", dir+"/etcd", "--listen-client-urls", etcd, "--advertise-client-urls", etcd,
 		"--listen-peer-urls", fmt.Sprint("http://127.0.0.1:", ports.Next(t))).UntilOK(t, etcd+"/health")
 	key := dir + "/apiserver.key" // the server makes it
-	proc.Start(t, programtest.ContainerTools(t)+"/kube-apiserver", "--etcd-servers", etcd, "--cert-dir", dir, "--bind-address=127.0.0.1", "--secure-port", port,
+	proc.Start(t, programtest.Conda(t)+"/kube-apiserver", "--etcd-servers", etcd, "--cert-dir", dir, "--bind-address=127.0.0.1", "--secure-port", port,
 		"--advertise-address=192.0.2.1", "--token-auth-file", configFile(t, "token,admin,1,system:masters"),
 		"--service-account-issuer=test", "--service-account-key-file", key, "--service-account-signing-key-file", key)
 	return configFile(t, `{current-context: c, contexts: [{name: c, context: {cluster: c, user: c}}], users: [{name: c, user: {token: token}}],
@@ -33,7 +33,7 @@ func startKubernetes(t *testing.T) string {
 func TestChart(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
-	env := append(os.Environ(), "KUBECONFIG="+startKubernetes(t), "HOME="+t.TempDir(), "PATH="+programtest.ContainerTools(t)+":"+os.Getenv("PATH"))
+	env := append(os.Environ(), "KUBECONFIG="+startKubernetes(t), "HOME="+t.TempDir(), "PATH="+programtest.Conda(t)+":"+os.Getenv("PATH"))
 	try := func(script string) (string, error) {
 		c := exec.Command("bash", "-euo", "pipefail", "-c", script)
 		c.Env, c.Dir = env, "../../docker/helm"

@@ -12,6 +12,7 @@ import (
 
 	"github.com/minitrue/minitrue/chunk/longtest"
 	"github.com/minitrue/minitrue/cmd/internal/backup"
+	"github.com/minitrue/minitrue/cmd/internal/bucket"
 	"github.com/minitrue/minitrue/cmd/internal/proc"
 )
 
@@ -73,7 +74,7 @@ func TestClusterComesBackFromItsBackup(t *testing.T) {
 // untilRound waits for a new round with so many parts.
 func untilRound(t *testing.T, dir string, parts int) (round backup.Round) {
 	t.Helper()
-	folder, err := backup.Open(dir, "")
+	folder, err := bucket.Open(dir, "")
 	if err != nil {
 		t.Fatal(err)
 	}

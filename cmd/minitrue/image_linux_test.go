@@ -35,7 +35,7 @@ func (p *podman) runService(name, key string, flags ...string) {
 		}
 	}
 	text := p.shell(`MINITRUE_PASSWORD=secret MINITRUE_CLUSTER_KEY=$1 "$2" -f ../../docker/compose.yaml --profile hall config --format json`,
-		key, programtest.ContainerTools(p)+"/docker-compose")
+		key, programtest.Conda(p)+"/docker-compose")
 	if err := json.Unmarshal([]byte(text), &file); err != nil {
 		p.Fatal(err)
 	}

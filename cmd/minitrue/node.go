@@ -154,6 +154,9 @@ func (g *graph) runDoors(ctx, ground context.Context, f *flags, log *slog.Logger
 	if g.backups != nil {
 		doors.Go(func() error { return g.backups.Run(ctx) })
 	}
+	if g.table != nil {
+		doors.Go(func() error { return g.table.Run(ctx) })
+	}
 	if g.client != nil {
 		doors.Go(func() error { return g.client.Run(ctx) })
 	}

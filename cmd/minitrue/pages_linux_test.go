@@ -141,7 +141,7 @@ func (r *reader) configure(text string) {
 	if err := yaml.Unmarshal([]byte(text), &keys); err != nil {
 		r.Errorf("%v:\n%s", err, text)
 	}
-	if keys["flags"] == nil && keys["backup"] == nil && keys["limits"] == nil && keys["retention"] == nil && keys["notify"] == nil && keys["alerts"] == nil {
+	if keys["table"] == nil && keys["flags"] == nil && keys["backup"] == nil && keys["limits"] == nil && keys["retention"] == nil && keys["notify"] == nil && keys["alerts"] == nil {
 		return
 	}
 	if err := validate(r.T, text); err != nil {

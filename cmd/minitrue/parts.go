@@ -19,6 +19,7 @@ import (
 	"github.com/minitrue/minitrue/chunk/wal"
 	"github.com/minitrue/minitrue/cmd/internal/cluster"
 	"github.com/minitrue/minitrue/cmd/internal/frontdoor"
+	"github.com/minitrue/minitrue/cmd/internal/iceberg"
 	"github.com/minitrue/minitrue/cmd/internal/login"
 	"github.com/minitrue/minitrue/cmd/internal/upgrade"
 	"github.com/minitrue/minitrue/ingest/device"
@@ -158,4 +159,16 @@ func newFrontDoor(l net.Listener, f *flags, log *slog.Logger, reg *prometheus.Re
 func commandLine(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	_, _ = w.Write([]byte(login.Hide(strings.Join(os.Args, "\x00"))))
+}
+
+// newMirror returns the writer of the Iceberg table, or nil if there is no table.
+func newMirror(f *flags, s *store.Store, node *cluster.Node, log *slog.Logger, reg prometheus.Registerer) *iceberg.Mirror {
+	if f.config.Table == nil {
+		return nil
+	}
+	return iceberg.NewMirror(*f.config.Table, iceberg.Cluster{
+		Queryable: node.Reader, ID: node.Gossip.ClusterID, Digest: node.Digest, Expiring: s.Expiring,
+		Leads:       func() bool { return leads(node.Gossip.View()) },
+		DeviceLabel: f.DeviceLabel, Scratch: filepath.Join(f.DataDir, "table.tmp"), Logger: log, Registerer: reg,
+	})
 }

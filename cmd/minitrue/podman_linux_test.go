@@ -39,7 +39,7 @@ func withPodman(t *testing.T, hosts []string, test func(*podman)) {
 	if programtest.Find(t, "podman"); len(images) != 1 {
 		t.Fatalf("want one image, there are %q", images)
 	}
-	programtest.ContainerTools(t)
+	programtest.Conda(t)
 	const inside = "MINITRUE_TEST_PODMAN"
 	if os.Getenv(inside) == "" {
 		dir, err := os.MkdirTemp("", "") // podman wants a short path

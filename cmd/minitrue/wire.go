@@ -18,6 +18,7 @@ import (
 	"github.com/minitrue/minitrue/cmd/internal/deviceinfo"
 	"github.com/minitrue/minitrue/cmd/internal/doctor"
 	"github.com/minitrue/minitrue/cmd/internal/frontdoor"
+	"github.com/minitrue/minitrue/cmd/internal/iceberg"
 	"github.com/minitrue/minitrue/cmd/internal/page"
 	"github.com/minitrue/minitrue/cmd/internal/version"
 	"github.com/minitrue/minitrue/ingest"
@@ -67,6 +68,7 @@ type graph struct {
 	influx    *influx.Handler    // nil unless this node accepts writes
 	alerts    *alerts            // evaluates rule files and sends messages
 	backups   *backup.Scheduler  // nil unless this node makes backups
+	table     *iceberg.Mirror    // nil unless there is an Iceberg table
 	front     *frontdoor.Server  // knows the users
 	mux       *http.ServeMux
 }
@@ -104,6 +106,7 @@ func (g *graph) wireIngest(f *flags, log *slog.Logger, reg prometheus.Registerer
 	})))
 	g.inbox.Register(g.mux)
 	g.wireBackups(f, log, reg)
+	g.table = newMirror(f, g.store, g.node, log, reg)
 	g.wireAlerts(pipeline.Door("rules"), f, log, reg)
 	g.wireMQTT(f, pipeline.Door("mqtt"), log, reg)
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/minitrue/minitrue/chunk/store"
 	"github.com/minitrue/minitrue/cmd/internal/backup"
+	"github.com/minitrue/minitrue/cmd/internal/bucket"
 	"github.com/minitrue/minitrue/cmd/internal/progress"
 	"github.com/minitrue/minitrue/cmd/internal/table"
 )
@@ -41,7 +42,7 @@ func (f *bucketFlags) add(c *cobra.Command, name string) {
 }
 
 func (f *bucketFlags) open(c *cobra.Command, what string) (*backup.Bucket, error) {
-	b, err := backup.Open(f.place, f.config)
+	b, err := bucket.Open(f.place, f.config)
 	if err != nil {
 		return nil, err
 	}

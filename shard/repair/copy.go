@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/minitrue/minitrue/chunk/series"
 	"github.com/minitrue/minitrue/shard"
 )
 
@@ -127,4 +128,35 @@ func (r *Repairer) copied(samples, bytes int) {
 	defer r.mu.Unlock()
 	r.change.progress.Samples += int64(samples)
 	r.change.progress.Bytes += int64(bytes)
+}
+
+// Digest returns the digest of the cluster's samples in the windows that start in [from, to) (ms).
+// One owner that is up answers for each partition.
+func (r *Repairer) Digest(ctx context.Context, from, to int64) (sum series.Digest, err error) {
+	v, rest := r.members.View(), shard.All()
+	for turn := range v.Ring.Replication() {
+		for i, parts := range plan(v, rest, turn) {
+			q := Question{Kind: Sums, Epoch: v.Ring.Epoch(), Parts: parts, Mint: from, Cut: from, Maxt: to, Shift: rootShift, Fresh: true}
+			var a *Answer
+			switch {
+			case i == v.Self:
+				a, err = r.Answer(ctx, q)
+			case v.Members[i].Up:
+				a, err = r.peers.Ask(ctx, v.Members[i], q)
+			default:
+				continue
+			}
+			if err != nil {
+				return sum, err
+			}
+			for _, s := range a.Hot {
+				sum = sum.Plus(s.Digest)
+			}
+			rest.Minus(parts)
+		}
+	}
+	if rest.Len() > 0 {
+		return sum, fmt.Errorf("all owners of %d partitions are down", rest.Len())
+	}
+	return sum, nil
 }

@@ -129,7 +129,7 @@ func (w *Writer) page(p Page) error {
 
 // DictColumn writes the next column, of byte arrays. It has a dictionary page with the entries, and
 // a page of places in it. levels are the encoded levels of a repeated column.
-func (w *Writer) DictColumn(plain []byte, entries int, places []uint32, levels []byte, rows int) error {
+func (w *Writer) DictColumn(stats format.Statistics, plain []byte, entries int, places []uint32, levels []byte, rows int) error {
 	width := hybridWidth(entries)
 	w.Pause()
 	w.raw = append(append(w.raw[:0], levels...), byte(width))
@@ -139,7 +139,7 @@ func (w *Writer) DictColumn(plain []byte, entries int, places []uint32, levels [
 	w.Pause()
 	at := len(w.packed)
 	w.packed = w.Compressor.Pack(w.packed, w.raw)
-	return w.ColumnChunk(format.Zstd, format.Statistics{},
+	return w.ColumnChunk(format.Zstd, stats,
 		Page{Kind: format.DictionaryPage, Encoding: format.Plain, Values: entries, Raw: len(plain), Data: w.packed[:at]},
 		Page{Kind: format.DataPage, Encoding: format.RLEDictionary, Values: rows, Raw: len(w.raw), Data: w.packed[at:]})
 }
@@ -219,4 +219,43 @@ func Root(children int32) format.SchemaElement {
 // Bounds returns the statistics of a column without nulls.
 func Bounds(low, high []byte) format.Statistics {
 	return format.Statistics{MinValue: low, MaxValue: high}
+}
+
+// Leaves returns the columns of a flat schema.
+func Leaves(elements []format.SchemaElement) []Column {
+	cols := make([]Column, len(elements))
+	for i, e := range elements {
+		cols[i] = Column{Path: []string{e.Name}, Type: e.Type.V}
+		switch e.Type.V {
+		case format.Int32:
+			cols[i].Width = 4
+		case format.Int64, format.Double:
+			cols[i].Width = 8
+		case format.FixedLenByteArray:
+			cols[i].Width = int(e.TypeLength.V)
+		}
+	}
+	return cols
+}
+
+// AppendLevels encodes levels of 0 and 1 for a data page of version 1.
+func AppendLevels(dst []byte, levels []uint32) []byte {
+	at := len(dst)
+	dst = AppendHybrid(append(dst, 0, 0, 0, 0), levels, 1)
+	binary.LittleEndian.PutUint32(dst[at:], uint32(len(dst)-at-4))
+	return dst
+}
+
+// WithLabels returns a schema with some flat columns and the map labels, and its leaves.
+func WithLabels(flat []format.SchemaElement) ([]format.SchemaElement, []Column) {
+	mapOf := format.SchemaElement{
+		Name: "labels", RepetitionType: thrift.New(format.Required), NumChildren: thrift.New[int32](1),
+		ConvertedType: thrift.New(deprecated.Map), LogicalType: format.LogicalType{Value: &format.MapType{}},
+	}
+	kv := format.SchemaElement{Name: "key_value", RepetitionType: thrift.New(format.Repeated), NumChildren: thrift.New[int32](2)}
+	cols := append(Leaves(flat),
+		Column{Path: []string{"labels", "key_value", "key"}, Type: format.ByteArray},
+		Column{Path: []string{"labels", "key_value", "value"}, Type: format.ByteArray})
+	s := append([]format.SchemaElement{Root(int32(len(flat)) + 1)}, flat...)
+	return append(s, mapOf, kv, StringLeaf("key"), StringLeaf("value")), cols
 }

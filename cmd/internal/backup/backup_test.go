@@ -18,6 +18,7 @@ import (
 
 	"github.com/minitrue/minitrue/chunk/longtest"
 	"github.com/minitrue/minitrue/chunk/store"
+	"github.com/minitrue/minitrue/cmd/internal/bucket"
 	"github.com/minitrue/minitrue/cmd/internal/fixture"
 	"github.com/minitrue/minitrue/shard/repair"
 )
@@ -51,7 +52,7 @@ func dataFolder(t *testing.T) string {
 func bucketIn(t *testing.T, o Options) (*Bucket, string) {
 	t.Helper()
 	dir := t.TempDir()
-	b, err := Open(dir, "")
+	b, err := bucket.Open(dir, "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,7 +174,7 @@ func (d *dying) Upload(ctx context.Context, name string, r io.Reader, o ...objst
 		return errKilled
 	}
 	if d.step() != nil {
-		_ = d.Bucket.Upload(ctx, name+unfinished, io.MultiReader(io.LimitReader(r, 1000), failing{}))
+		_ = d.Bucket.Upload(ctx, name+bucket.Unfinished, io.MultiReader(io.LimitReader(r, 1000), failing{}))
 		return errKilled
 	}
 	return d.Bucket.Upload(ctx, name, r, o...)

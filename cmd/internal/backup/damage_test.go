@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/minitrue/minitrue/cmd/internal/bucket"
 )
 
 // Verify and Restore find a flipped bit, a missing byte and a missing object. The next backup
@@ -171,7 +173,7 @@ func TestOpen(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		b, err := Open(row.place, file)
+		b, err := bucket.Open(row.place, file)
 		if got := fmt.Sprint(err); row.want == "" && err != nil || !strings.Contains(got, row.want) {
 			t.Errorf("%+v: %v", row, err)
 		}

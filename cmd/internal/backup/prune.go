@@ -11,6 +11,8 @@ import (
 
 	"github.com/thanos-io/objstore"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/minitrue/minitrue/cmd/internal/bucket"
 )
 
 // Verify reads every object of the given backups once, and returns the damaged ones.
@@ -201,7 +203,7 @@ func (b *Bucket) needed(ctx context.Context) (map[string]string, error) {
 // package, or a file that an interrupted upload has left.
 func forgettable(name string) bool {
 	base := path.Base(name)
-	return ours(name) || strings.HasPrefix(base, ".") && strings.HasSuffix(base, unfinished)
+	return ours(name) || strings.HasPrefix(base, ".") && strings.HasSuffix(base, bucket.Unfinished)
 }
 
 func (b *Bucket) remove(ctx context.Context, names []string, dry bool) error {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/thanos-io/objstore"
 
+	"github.com/minitrue/minitrue/cmd/internal/bucket"
 	"github.com/minitrue/minitrue/cmd/internal/fixture"
 )
 
@@ -53,13 +54,13 @@ func TestBackupWhilePruneIsAtWork(t *testing.T) {
 			now := time.Now()
 			clock := func() time.Time { return now }
 			root := t.TempDir()
-			bucket, err := openFolder(root)
+			folder, err := bucket.Open(root, "")
 			if err != nil {
 				t.Fatal(err)
 			}
 			here, there := dataFolder(t), t.TempDir()
 			fixture.Fill(t, there, 5000, 5010, true)
-			b := New(bucket, Options{Now: clock})
+			b := New(folder, Options{Now: clock})
 			create(t, b, here)
 			now = now.Add(time.Hour)
 			create(t, b, there) // the newest backup, from another node
@@ -67,7 +68,7 @@ func TestBackupWhilePruneIsAtWork(t *testing.T) {
 
 			var m Manifest
 			var made error
-			prune := New(during(bucket, func() { m, _, made = b.Create(t.Context(), here, "") }), Options{Now: clock})
+			prune := New(during(folder, func() { m, _, made = b.Create(t.Context(), here, "") }), Options{Now: clock})
 			_, pruned := prune.Prune(t.Context(), Keep{Last: 1})
 			if m.ID.IsZero() {
 				t.Fatal("nothing was in between")

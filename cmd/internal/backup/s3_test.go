@@ -16,6 +16,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/minitrue/minitrue/cmd/internal/bucket"
 )
 
 // fakeS3 implements the part of S3 that backups need, for one bucket in memory.
@@ -124,7 +126,7 @@ func TestS3(t *testing.T) {
 	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	remote, err := Open("node-1", config)
+	remote, err := bucket.Open("node-1", config)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,18 +3,16 @@ package backup
 import (
 	"cmp"
 	"errors"
-	"fmt"
-	"path/filepath"
 	"time"
 
 	"github.com/prometheus/common/model"
-	"github.com/thanos-io/objstore"
+
+	"github.com/minitrue/minitrue/cmd/internal/bucket"
 )
 
 // Schedule is the section backup in the file of --config.
 type Schedule struct {
-	To     string   `yaml:"to,omitempty"`     // a folder, or a prefix in the bucket
-	Bucket *Storage `yaml:"bucket,omitempty"` // object storage, in the form that Thanos uses
+	bucket.Place `yaml:",inline"`
 	// Time between two backups, counted from midnight UTC; default 1d.
 	Every model.Duration `yaml:"every,omitempty"`
 	// The backups that stay; default {daily: 7, weekly: 4, monthly: 12}.
@@ -34,25 +32,8 @@ func (s Schedule) withDefaults() Schedule {
 
 // Check returns an error that says what is wrong. It does not touch the bucket.
 func (s Schedule) Check() error {
-	switch k := s.Keep; {
-	case s.To == "" && s.Bucket == nil:
-		return errors.New("say where backups go, such as to: /mnt/backups")
-	case s.Bucket == nil && !filepath.IsAbs(s.To):
-		return fmt.Errorf("to: %q is not the whole path of a folder, such as /mnt/backups; object storage goes under bucket", s.To)
-	case min(k.Last, k.Daily, k.Weekly, k.Monthly) < 0:
+	if k := s.Keep; min(k.Last, k.Daily, k.Weekly, k.Monthly) < 0 {
 		return errors.New("keep: a number is negative")
-	case s.Bucket != nil:
-		return s.Bucket.check()
 	}
-	return nil
+	return s.Place.Check()
 }
-
-func (s Schedule) open() (objstore.Bucket, error) {
-	if s.Bucket == nil {
-		return openFolder(s.To)
-	}
-	return s.Bucket.open(s.To)
-}
-
-// fingerprint changes when backups go to another place.
-func (s Schedule) fingerprint() string { return sum(fmt.Append(nil, s.To, s.Bucket))[:8] }

@@ -39,7 +39,7 @@ type Status struct {
 	Backup Task   `json:"backup"`
 	Trial  Task   `json:"trial"`
 	Newest string `json:"newest,omitempty"` // id of the last backup
-	Place  string `json:"place"`            // fingerprint of the bucket
+	Place  string `json:"place"`            // URI of the bucket
 }
 
 const (
@@ -68,8 +68,8 @@ func NewScheduler(schedule Schedule, n Node) *Scheduler {
 	var st Status
 	now := n.Now()
 	raw, _ := os.ReadFile(filepath.Join(n.Dir, statusFile)) // without it, a backup comes early
-	if json.Unmarshal(raw, &st) != nil || st.Place != schedule.fingerprint() || st.Backup.Last.After(now) {
-		st = Status{Backup: Task{Due: now}, Trial: Task{Due: now}, Place: schedule.fingerprint()}
+	if json.Unmarshal(raw, &st) != nil || st.Place != schedule.URI() || st.Backup.Last.After(now) {
+		st = Status{Backup: Task{Due: now}, Trial: Task{Due: now}, Place: schedule.URI()}
 	}
 	s.set(st)
 	return s
@@ -118,7 +118,7 @@ func (s *Scheduler) step(ctx context.Context) {
 	st := s.Status()
 	do := func(name string, task *Task, f func(*Bucket) error) {
 		began := s.node.Now()
-		bucket, err := s.schedule.open()
+		bucket, err := s.schedule.Open()
 		if err == nil {
 			err = errors.Join(f(New(bucket, Options{Workers: 1, Grace: grace, Now: s.node.Now})), bucket.Close())
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/minitrue/minitrue/chunk/store"
+	"github.com/minitrue/minitrue/cmd/internal/bucket"
 )
 
 // scheduled returns a node with samples. Its clock is now.
@@ -33,8 +34,8 @@ func scheduled(t *testing.T, now *time.Time) Node {
 // Backups thin out over the weeks. Restarts cause no backups, and a person's backup stays.
 func TestSchedule(t *testing.T) {
 	now := time.Date(2026, 1, 25, 9, 0, 0, 0, time.UTC)
-	plan, n := Schedule{To: t.TempDir(), Keep: Keep{Daily: 2, Weekly: 2, Monthly: 2}}, scheduled(t, &now)
-	folder, _ := plan.open()
+	plan, n := Schedule{Place: bucket.Place{To: t.TempDir()}, Keep: Keep{Daily: 2, Weekly: 2, Monthly: 2}}, scheduled(t, &now)
+	folder, _ := plan.Open()
 	b := New(folder, Options{Now: n.Now})
 	create(t, b, dataFolder(t))
 	backups, trials := map[time.Time]bool{}, map[time.Time]bool{}
@@ -62,7 +63,7 @@ func TestSchedule(t *testing.T) {
 // A task stays due as long as it fails.
 func TestScheduleWithFaults(t *testing.T) {
 	now := time.Date(2026, 1, 25, 9, 0, 0, 0, time.UTC)
-	first, plan, n := now, Schedule{To: filepath.Join(t.TempDir(), "disk")}, scheduled(t, &now)
+	first, plan, n := now, Schedule{Place: bucket.Place{To: filepath.Join(t.TempDir(), "disk")}}, scheduled(t, &now)
 	week := func(err error) Status {
 		if err != nil {
 			t.Fatal(err)

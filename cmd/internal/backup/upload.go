@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/minitrue/minitrue/cmd/internal/bucket"
 )
 
 // file adds a file to the manifest, and uploads it if it is not in the bucket.
@@ -144,7 +146,7 @@ func (b *Bucket) copy(ctx context.Context, f File, w io.Writer) (int64, error) {
 		return 0, fmt.Errorf("read object %s: %w", f.Object, err)
 	}
 	h := sha256.New()
-	n, err := io.Copy(io.MultiWriter(h, w), io.LimitReader(reader{ctx, r}, f.Size+1))
+	n, err := io.Copy(io.MultiWriter(h, w), io.LimitReader(bucket.Reader(ctx, r), f.Size+1))
 	if err := errors.Join(err, r.Close()); err != nil {
 		return n, fmt.Errorf("read object %s: %w", f.Object, err)
 	}
@@ -177,7 +179,7 @@ func hashFile(ctx context.Context, path string) (sums, error) {
 	}
 	defer f.Close()
 	s, x := sha256.New(), xxhash.New()
-	n, err := io.CopyBuffer(io.MultiWriter(s, x), struct{ io.Reader }{reader{ctx, f}}, make([]byte, 256<<10))
+	n, err := io.CopyBuffer(io.MultiWriter(s, x), struct{ io.Reader }{bucket.Reader(ctx, f)}, make([]byte, 256<<10))
 	if err != nil {
 		return sums{}, fmt.Errorf("read %s: %w", path, err)
 	}

@@ -17,6 +17,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/minitrue/minitrue/cmd/internal/backup"
+	"github.com/minitrue/minitrue/cmd/internal/iceberg"
 	"github.com/minitrue/minitrue/ingest/device"
 	"github.com/minitrue/minitrue/promql/notify"
 	"github.com/minitrue/minitrue/promql/ready"
@@ -36,6 +37,7 @@ type File struct {
 	Notify    []notify.Way     `yaml:"notify,omitempty"` // who hears of alerts
 	Alerts    []ready.Change   `yaml:"alerts,omitempty"` // changes to the alerts that need no rule file
 	Backup    *backup.Schedule `yaml:"backup,omitempty"` // backups that the node makes by itself
+	Table     *iceberg.Config  `yaml:"table,omitempty"`  // an Iceberg table of all samples
 	MQTT      MQTT             `yaml:"mqtt,omitempty"`   // the broker, and how messages are read
 }
 
@@ -222,6 +224,11 @@ func (c File) check() error {
 			return fmt.Errorf("backup: %w", err)
 		}
 	}
+	if c.Table != nil {
+		if err := c.Table.Check(); err != nil {
+			return fmt.Errorf("table: %w", err)
+		}
+	}
 	if strings.ContainsAny(c.MQTT.Prefix, "+#") {
 		return fmt.Errorf("mqtt: prefix: %q has a wildcard", c.MQTT.Prefix)
 	}
@@ -236,9 +243,12 @@ func (c File) String() string {
 		hide(&c.Users[i].Token)
 	}
 	hide(&c.MQTT.Broker.Password)
-	if c.Backup != nil && c.Backup.Bucket != nil {
+	if c.Backup != nil {
 		c.Backup = new(*c.Backup)
-		c.Backup.Bucket = &backup.Storage{Type: c.Backup.Bucket.Type} // the rest has keys
+		c.Backup.Place = c.Backup.Hidden()
+	}
+	if c.Table != nil {
+		c.Table = &iceberg.Config{Place: c.Table.Hidden(), Every: c.Table.Every}
 	}
 	c.Notify = hideLogins(c.Notify)
 	b, err := yaml.Marshal(c)

@@ -99,6 +99,9 @@ func (e *examination) machine(f Facts) {
 		e.problem(fmt.Sprintf("It has set %d damaged blocks aside.", f.Quarantine),
 			"The disk may be failing. Without a cluster, answers lack these samples.", "minitruectl verify --data-dir "+f.DataDir)
 	}
+	if f.Gauges["minitrue_table_failing"] > 0 {
+		e.problem("It cannot update the Iceberg table.", "The table lacks new days. The log has the error.", "journalctl -u minitrue -g table")
+	}
 	if good, ok := f.Gauges["minitrue_config_last_reload_successful"]; ok && good == 0 {
 		e.problem("Its configuration has a mistake.", "The previous one still applies, but the next start fails.",
 			"minitrue --check-config --config /etc/minitrue/minitrue.yml")

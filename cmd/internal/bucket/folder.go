@@ -1,4 +1,4 @@
-package backup
+package bucket
 
 import (
 	"bufio"
@@ -14,8 +14,8 @@ import (
 	"github.com/minitrue/minitrue/chunk/disk"
 )
 
-// unfinished is the suffix of an object's file while it is being written.
-const unfinished = ".unfinished"
+// Unfinished is the suffix of an object's file while it is being written.
+const Unfinished = ".unfinished"
 
 // folder is a bucket in a folder. As in a cloud, an object either exists completely and durably, or
 // not at all. The provider alone could leave half an object after a kill.
@@ -30,7 +30,7 @@ func (f *folder) Upload(ctx context.Context, name string, r io.Reader, _ ...objs
 	if err := disk.MkdirAll(disk.OS, filepath.Dir(path)); err != nil {
 		return err
 	}
-	tmp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*"+unfinished)
+	tmp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*"+Unfinished)
 	if err != nil {
 		return err
 	}
@@ -40,7 +40,7 @@ func (f *folder) Upload(ctx context.Context, name string, r io.Reader, _ ...objs
 		}
 	}()
 	w := bufio.NewWriterSize(tmp, 256<<10)
-	_, err = io.Copy(w, reader{ctx, r})
+	_, err = io.Copy(w, Reader(ctx, r))
 	err = errors.Join(err, w.Flush(), tmp.Chmod(disk.FileMode), tmp.Sync(), tmp.Close())
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
@@ -51,7 +51,9 @@ func (f *folder) Upload(ctx context.Context, name string, r io.Reader, _ ...objs
 	return disk.OS.SyncDir(filepath.Dir(path))
 }
 
-// reader stops with an error when its context ends.
+// Reader returns a reader that stops with an error when the context ends.
+func Reader(ctx context.Context, r io.Reader) io.Reader { return reader{ctx, r} }
+
 type reader struct {
 	ctx context.Context
 	r   io.Reader

@@ -1,6 +1,6 @@
 //go:build !gcs
 
-package backup
+package bucket
 
 import (
 	"errors"
