@@ -95,6 +95,11 @@ func NewRing(nodes []Node, replication int) (*Ring, error) {
 // NewResizedRing is NewRing with a pending change of the number of replicas. That change waits for
 // its turn like those of nodes.
 func NewResizedRing(nodes []Node, replication int, z Resize) (*Ring, error) {
+	return UpdateRing(nil, nodes, replication, z)
+}
+
+// UpdateRing is NewResizedRing, but returns old if that is the same ring. old may be nil.
+func UpdateRing(old *Ring, nodes []Node, replication int, z Resize) (*Ring, error) {
 	if len(nodes) > MaxNodes {
 		return nil, fmt.Errorf("ring: %d nodes, the limit is %d", len(nodes), MaxNodes)
 	}
@@ -111,8 +116,10 @@ func NewResizedRing(nodes []Node, replication int, z Resize) (*Ring, error) {
 		}
 	}
 	r.chooseChange()
+	if r.epoch = r.hash(); old != nil && old.epoch == r.epoch {
+		return old, nil
+	}
 	r.placeAll()
-	r.epoch = r.hash()
 	return r, nil
 }
 

@@ -9,7 +9,6 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/minitrue/minitrue/chunk/longtest"
@@ -27,38 +26,24 @@ type podman struct {
 	hosts []string
 }
 
-// withPodman runs a test again in a network namespace of its own, with the image of `make release`.
+// withPodman runs an isolated test with the image of `make release`.
 // hosts are the names of its containers.
 func withPodman(t *testing.T, hosts []string, test func(*podman)) {
 	longtest.Only(t)
 	t.Parallel()
 	images, _ := filepath.Glob(os.Getenv("MINITRUE_DIST") + "/minitrue-*-image-" + runtime.GOARCH + ".tar")
-	if os.Getenv("MINITRUE_DIST") == "" || os.Getuid() != 0 {
-		t.Skip("it needs root, and the folder of `make release` in MINITRUE_DIST")
+	if os.Getenv("MINITRUE_DIST") == "" {
+		t.Skip("it needs the folder of `make release` in MINITRUE_DIST")
 	}
 	if programtest.Find(t, "podman"); len(images) != 1 {
 		t.Fatalf("want one image, there are %q", images)
 	}
 	programtest.Conda(t)
-	const inside = "MINITRUE_TEST_PODMAN"
-	if os.Getenv(inside) == "" {
-		dir, err := os.MkdirTemp("", "") // podman wants a short path
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer os.RemoveAll(dir)
-		c := exec.Command("unshare", "--net", "--pid", "--kill-child", "--mount-proc", "sh", "-c",
-			`mount -t tmpfs tmpfs /run && ip link set lo up && "$0" "$@"; exit`,
-			os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")
-		c.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} // no container outlives the test
-		c.Env = append(os.Environ(), inside+"="+dir)
-		out, err := c.CombinedOutput()
-		if t.Logf("%s", out); err != nil {
-			t.Fatal(err)
-		}
+	dir := isolated(t)
+	if dir == "" {
 		return
 	}
-	p := &podman{T: t, dir: os.Getenv(inside), hosts: hosts}
+	p := &podman{T: t, dir: dir, hosts: hosts}
 	p.write("containers.conf", "[engine]\nlock_type = \"file\"\n")
 	t.Cleanup(func() { p.do("rm", "--all", "--force", "--time=0") })
 	p.do("network", "create", "--disable-dns", "--subnet=172.30.32.0/24", "--gateway="+addon.Ingress, "own")

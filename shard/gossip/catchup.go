@@ -19,6 +19,9 @@ import (
 // tell it so in that time, and it ends.
 func (c *Membership) CaughtUp() <-chan struct{} { return c.caughtUp }
 
+// fewNodes is the size of a cluster in which all nodes may ask each other often.
+const fewNodes = 12
+
 // noteSynced notes that another node has the same records.
 func (c *Membership) noteSynced(id string) {
 	c.synced.Store(true)
@@ -53,8 +56,11 @@ func (c *Membership) decide(what string, f func() ([]merkle.Record, error)) erro
 }
 
 // catchUp asks the other nodes for their records until this node has had those of all.
+//
+// Each node that differs starts a comparison. So a node of a large cluster asks only when its own
+// records have stayed the same for two intervals.
 func (c *Membership) catchUp(ctx context.Context) {
-	began := time.Now()
+	began, root, since := time.Now(), *c.root.Load(), time.Time{}
 	for {
 		if *c.cluster.Load() != "" {
 			asked := c.asked.Load() // read first: then all nodes that answered are among the members
@@ -62,6 +68,14 @@ func (c *Membership) catchUp(ctx context.Context) {
 			if asked && len(behind) == 0 && (others > 0 || c.onlyNode() && time.Since(began) > 2*c.o.Interval) {
 				close(c.caughtUp)
 				return
+			}
+			if now := *c.root.Load(); now != root || c.View().Self < 0 {
+				root, since = now, time.Now()
+			}
+			if others > fewNodes && time.Since(since) < 2*c.o.Interval {
+				behind = nil
+			} else {
+				since = time.Now()
 			}
 			c.requestRecords(behind) // again, because packets may be lost
 		}

@@ -31,7 +31,7 @@ func (c *Membership) newNode(s shard.State) shard.Node {
 // findNode finds a node by ID or name. The caller holds mu.
 func (c *Membership) findNode(node string) (shard.Member, error) {
 	var found []shard.Member
-	s := readState(c.set)
+	s := c.state()
 	for _, n := range s.nodes {
 		m := shard.Member{Node: n, Name: s.addresses[n.ID].Name, Up: n.ID == c.identity.ID || c.up[n.ID]}
 		if m.ID == node {
@@ -54,7 +54,7 @@ func (c *Membership) findNode(node string) (shard.Member, error) {
 // holds mu.
 func (c *Membership) nextTime() int64 {
 	now := c.now()
-	for _, n := range readState(c.set).nodes {
+	for _, n := range c.state().nodes {
 		now = max(now, n.Since+1)
 	}
 	return now
@@ -150,7 +150,7 @@ func (c *Membership) retire(what, node string, check func(shard.Member) error) e
 			return c.remove(n.ID)
 		case n.State == shard.Leaving:
 			return nil, nil
-		case !slices.ContainsFunc(readState(c.set).nodes, func(o shard.Node) bool { return o.ID != n.ID && o.State == shard.Active && !o.Observer }):
+		case !slices.ContainsFunc(c.state().nodes, func(o shard.Node) bool { return o.ID != n.ID && o.State == shard.Active && !o.Observer }):
 			return nil, fmt.Errorf("node %s is the last one with data: let another one join first", m.Name)
 		}
 		n.State, n.Since = shard.Leaving, c.nextTime()

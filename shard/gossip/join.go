@@ -86,7 +86,7 @@ func (c *Membership) missing() []string {
 func (c *Membership) downAddresses() (out []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := readState(c.set)
+	s := c.state()
 	for _, n := range s.nodes {
 		if n.ID != c.identity.ID && !c.up[n.ID] {
 			out = append(out, s.addresses[n.ID].Gossip)
@@ -100,7 +100,7 @@ func (c *Membership) downAddresses() (out []string) {
 func (c *Membership) previousAddress() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	at := readState(c.set).addresses[c.identity.ID].Gossip
+	at := c.state().addresses[c.identity.ID].Gossip
 	if at == "" || at == c.address().Gossip {
 		return nil
 	}

@@ -38,7 +38,7 @@ func (c *Membership) claim(ctx context.Context) {
 func (c *Membership) someUp() (out []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := readState(c.set)
+	s := c.state()
 	for _, i := range rand.Perm(len(s.nodes)) {
 		if id := s.nodes[i].ID; id != c.identity.ID && c.up[id] && len(out) < 3 {
 			out = append(out, s.addresses[id].Gossip)

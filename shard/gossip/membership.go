@@ -47,6 +47,9 @@ type Membership struct {
 	mu        sync.Mutex // guards the fields below; not held while waiting for the disk or for memberlist
 	identity  identity
 	set       *merkle.Set
+	decoded   state                // see state
+	waiting   []merkle.Record      // see merge
+	mergedAt  time.Time            // when merge last changed a record
 	up        map[string]bool      // other nodes, by ID
 	changed   chan struct{}        // closed when the view changes
 	warned    map[string]bool      // logged warnings that still apply
@@ -187,13 +190,27 @@ func (c *Membership) update(what string, f func() ([]merkle.Record, error)) erro
 	return nil
 }
 
-// merge adds the records of a peer.
+// merge adds the records of a peer. Each change costs a new ring and a write to the disk. So in a
+// large cluster, records that follow a change wait for the next interval, and are merged together.
 func (c *Membership) merge(records []merkle.Record, peer string) {
-	err := c.update("take in records", func() ([]merkle.Record, error) { return c.set.Merge(c.now(), c.unswept(records)) })
+	large := c.members.count() > fewNodes
+	err := c.update("take in records", func() (changed []merkle.Record, err error) {
+		c.waiting = append(c.waiting, records...)
+		if large && time.Since(c.mergedAt) < c.o.Interval && len(c.waiting) < maxWaiting {
+			return nil, nil
+		}
+		changed, err = c.set.Merge(c.now(), c.unswept(c.waiting))
+		if c.waiting = nil; len(changed) > 0 {
+			c.mergedAt = time.Now()
+		}
+		return changed, err
+	})
 	if err != nil {
 		c.log.Error("records of the cluster", "peer", peer, "err", err)
 	}
 }
+
+const maxWaiting = 10_000 // records
 
 // Run takes part in the cluster until ctx ends, and then says goodbye. It returns earlier with
 // [ErrRemoved], [ErrDuplicate] or [ErrSecondCluster], or if it cannot listen.

@@ -35,7 +35,7 @@ func (c *Membership) reachesMember(ctx context.Context) bool {
 func (c *Membership) upMembers() (members []shard.Member, known bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := readState(c.set)
+	s := c.state()
 	for _, n := range s.nodes {
 		a := s.addresses[n.ID]
 		switch {

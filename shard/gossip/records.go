@@ -13,6 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/minitrue/minitrue/chunk/disk"
+	"github.com/minitrue/minitrue/chunk/series"
 	"github.com/minitrue/minitrue/shard"
 	"github.com/minitrue/minitrue/shard/merkle"
 )
@@ -62,8 +63,18 @@ type state struct {
 	nodes     []shard.Node // by ID
 	addresses map[string]address
 	placed    int
+	root      series.Digest // of the records
 	resize    shard.Resize
 	bad       []error // errors of records that are left out
+}
+
+// state returns the decoded records. The caller holds mu, and must not change the content.
+func (c *Membership) state() state {
+	if root := c.set.Root(); c.decoded.addresses == nil || root != c.decoded.root {
+		c.decoded = readState(c.set)
+		c.decoded.root = root
+	}
+	return c.decoded
 }
 
 // readState decodes the records. Peers may send any value. Malformed records are left out, so that
@@ -130,18 +141,6 @@ func (s *state) readReplication(set *merkle.Set) {
 		r, _ := set.Record(settingPrefix + settingReplication)
 		s.resize = shard.Resize{To: wanted, Since: r.Millis()}
 	}
-}
-
-// ring returns the ring of the state. It returns old if that is the same.
-func (s *state) ring(old *shard.Ring) (*shard.Ring, error) {
-	r, err := shard.NewResizedRing(s.nodes, s.placed, s.resize)
-	switch {
-	case err != nil:
-		return nil, err
-	case old != nil && old.Epoch() == r.Epoch():
-		return old, nil
-	}
-	return r, nil
 }
 
 const recordsFile = "cluster.bin"

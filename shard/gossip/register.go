@@ -88,7 +88,7 @@ func (c *Membership) register() error {
 func (c *Membership) addSelf() ([]merkle.Record, error) {
 	n := c.newNode(shard.Joining)
 	n.Since = c.nextTime()
-	if nodes := readState(c.set).nodes; len(nodes) >= shard.MaxNodes {
+	if nodes := c.state().nodes; len(nodes) >= shard.MaxNodes {
 		return nil, fmt.Errorf("the cluster has %d nodes, as many as are possible", len(nodes))
 	}
 	if c.o.Replaces != "" {
@@ -107,7 +107,7 @@ func (c *Membership) addSelf() ([]merkle.Record, error) {
 
 // updateSelf changes the zone and weight of this node if that moves no data. The caller holds mu.
 func (c *Membership) updateSelf() ([]merkle.Record, error) {
-	nodes := readState(c.set).nodes
+	nodes := c.state().nodes
 	i := slices.IndexFunc(nodes, func(n shard.Node) bool { return n.ID == c.identity.ID })
 	if i < 0 {
 		return nil, errors.New("the record of this node is not understood")

@@ -230,6 +230,7 @@ func (c *Membership) send(addr string, b []byte) error {
 // complete, and removes old deletes.
 func (c *Membership) syncLoop(ctx context.Context) {
 	for throttle.Sleep(ctx, jitter(c.o.Interval)) == nil {
+		c.merge(nil, "several")
 		if m, ok := c.random(); ok && *c.cluster.Load() != "" {
 			b := c.message(kindRoot, c.root.Load().AppendTo(nil))
 			c.metrics.sent.Add(float64(len(b)))

@@ -1,6 +1,10 @@
 package gossip
 
-import "github.com/minitrue/minitrue/shard"
+import (
+	"slices"
+
+	"github.com/minitrue/minitrue/shard"
+)
 
 // View returns what this node knows now. It is never nil.
 func (c *Membership) View() *shard.View { return c.view.Load() }
@@ -35,7 +39,7 @@ func (c *Membership) publish() error {
 
 // derive makes the view from the records and the nodes that are up. The caller holds mu.
 func (c *Membership) derive() (*shard.View, error) {
-	s := readState(c.set)
+	s := c.state()
 	for _, err := range s.bad {
 		c.warn(err.Error(), true, "a record of the cluster is left out", "err", err)
 	}
@@ -43,12 +47,15 @@ func (c *Membership) derive() (*shard.View, error) {
 	if v := c.view.Load(); v != nil {
 		old = v.Ring
 	}
-	ring, err := s.ring(old)
+	if !slices.ContainsFunc(s.nodes, func(n shard.Node) bool { return n.ID == c.identity.ID }) {
+		s.nodes, s.resize = nil, shard.Resize{} // this node is in no cluster, and must not own partitions
+	}
+	ring, err := shard.UpdateRing(old, s.nodes, s.placed, s.resize)
 	c.warn("ring", err != nil, "the records of the cluster give no ring; the old one stays", "err", err)
 	if ring == nil {
 		ring = old
 	}
-	if ring == nil || ring.Index(c.identity.ID) < 0 { // this node is in no cluster, and must not own partitions
+	if ring == nil {
 		if ring, err = shard.NewRing(nil, s.placed); err != nil {
 			return nil, err
 		}

@@ -64,7 +64,8 @@ type Fetcher interface {
 
 // Options of a repairer. The zero value is usable.
 type Options struct {
-	Interval time.Duration // between two comparisons with the same peer; 0 means 10s
+	// Interval lies between two comparisons with the same peer, for up to 12 peers; 0 means 10s.
+	Interval time.Duration
 	// Rate limits the bytes a second that are fetched from peers, before compression; 0 means 8
 	// MiB.
 	Rate   int64

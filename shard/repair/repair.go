@@ -155,6 +155,9 @@ const copyingPause = 6
 // always differ and take long to compare.
 const restTimes = 20
 
+// peersAnInterval limits the rounds in a large cluster, so that their cost does not grow with it.
+const peersAnInterval = 12
+
 // scheduleNext schedules the next round with a peer, after a round that took some ms. It logs an
 // outcome that differs from the last one.
 func (r *Repairer) scheduleNext(m shard.Member, err error, took int64) {
@@ -174,6 +177,9 @@ func (r *Repairer) scheduleNext(m shard.Member, err error, took int64) {
 	// Random, so that nodes that start together do not compare in step.
 	s.due = now + int64(float64(pause.Milliseconds())*(0.8+0.4*rand.Float64()))
 	r.resting = now + min(restTimes*took, r.o.Interval.Milliseconds()/int64(max(1, len(r.states))))
+	if len(r.states) > peersAnInterval {
+		r.resting = now + r.o.Interval.Milliseconds()/peersAnInterval
+	}
 	news := text != s.err
 	s.err = text
 	r.mu.Unlock()
