@@ -46,8 +46,8 @@ func (s *Store) SendBuckets(ctx context.Context, parts *shard.Set, w io.Writer) 
 	return err
 }
 
-// ReceiveBuckets stores the buckets of [Store.SendBuckets] durably. Of two buckets for one time, the
-// one with more samples stays, so it is idempotent.
+// ReceiveBuckets stores the buckets of [Store.SendBuckets] durably. Of two buckets for one time,
+// the one with more samples stays, so it is idempotent.
 //
 // It calls guard for each change. guard must keep deletes out meanwhile, and fail if this store has
 // applied a delete that the sender had not.

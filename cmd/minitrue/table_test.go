@@ -14,8 +14,8 @@ import (
 	"github.com/minitrue/minitrue/cmd/internal/proc"
 )
 
-// Three nodes keep one table. Another node takes over from a dead one, and mends old days. PyIceberg
-// and DuckDB then answer the questions of docs/analytics.md.
+// Three nodes keep one table. Another node takes over from a dead one, and mends old days.
+// PyIceberg and DuckDB then answer the questions of docs/analytics.md.
 func TestClusterKeepsATable(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()

@@ -97,7 +97,7 @@ func (h Handler) own(ctx context.Context) Facts {
 	return f
 }
 
-// all returns the facts of all nodes. It moves each clock on by the time that its answer has waited.
+// all returns the facts of all nodes. It moves each clock on by the age of its answer.
 func (h Handler) all(ctx context.Context) []Facts {
 	var mu sync.Mutex
 	all := []Facts{h.own(ctx)}

@@ -68,8 +68,8 @@ func (f dataFile) digest() (d series.Digest) {
 	return d
 }
 
-// encodeManifest returns the manifest of a version, and its manifest list. uri is that of the table,
-// and name that of the manifest.
+// encodeManifest returns the manifest of a version, and its manifest list. uri is that of the
+// table, and name that of the manifest.
 func encodeManifest(uri, name string, version int64, files []dataFile) (manifest, list []byte, err error) {
 	const existing, added = 0, 1
 	var entries []any
