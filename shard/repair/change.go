@@ -157,9 +157,8 @@ func (r *Repairer) gain(ctx context.Context, v *shard.View) error {
 // with the old ring.
 func (r *Repairer) awaitRing(ctx context.Context, v *shard.View) error {
 	c := &r.change
-	waiting := r.now() < c.known+r.o.Grace.Milliseconds() // all are asked again at the end
 	for i, m := range v.Members {
-		if i == v.Self || !m.Up || c.heard[m.ID] && waiting {
+		if i == v.Self || !m.Up {
 			continue
 		}
 		a, err := r.ping(ctx, v, m)
@@ -181,7 +180,7 @@ func (r *Repairer) awaitRing(ctx context.Context, v *shard.View) error {
 	if c.known == 0 {
 		c.known = now
 	}
-	if waiting || now < c.known+r.o.Grace.Milliseconds() {
+	if left := c.known + r.o.Grace.Milliseconds() - now; left > 0 {
 		return fmt.Errorf("writes by the old ring may still be under way")
 	}
 	return nil
