@@ -47,7 +47,7 @@ groups:
   - {alert: Wrong, expr: 'label_replace(temperature, "device_id", "x", "", "") > 0'}
 `
 
-const noReadyAlerts = "alerts: [{alert: DeviceSilent, off: true}, {alert: BatteryRunsOut, off: true}, {alert: DiskFills, off: true}, {alert: NodeDown, off: true}]\n"
+const noReadyAlerts = "alerts: [{alert: DeviceSilent, off: true}, {alert: BatteryRunsOut, off: true}, {alert: DiskFills, off: true}, {alert: NodeDown, off: true}, {alert: BackupLate, off: true}]\n"
 
 // written writes a file into a new folder and returns its path.
 func written(t *testing.T, name, text string) string {

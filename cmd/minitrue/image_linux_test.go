@@ -71,23 +71,40 @@ func TestImageForAHome(t *testing.T) {
 				t.Fatal(code, text)
 			}
 		}
-		var panels sync.WaitGroup
-		for _, query := range []string{"sum(power)", "topk(5,avg_over_time(power[1d]))", "max(max_over_time(power[3h]))", "power"} {
-			panels.Go(func() {
-				if _, err := fetch(fmt.Sprintf("%s/api/v1/query_range?query=%s&start=%d&end=%d&step=12h", n.url, query, first/1000, time.Now().Unix())); err != nil {
-					t.Errorf("%s: %v", query, err)
-				}
-			})
-		}
-		if code, text := requestAs(t, "POST", n.url+"/api/v1/admin/tsdb/compact", "", ""); code/100 != 2 {
-			t.Error(code, text)
-		}
-		panels.Wait()
+		askBesideAMerge(t, n, first)
 		p.do("healthcheck", "run", "minitrue")
 		t.Log(p.shell(`grep -E 'VmHWM|Rss' /proc/$1/status`, p.do("inspect", "-f", "{{.State.Pid}}", "--type=container", "minitrue")))
 		p.do("restart", "--time=0", "minitrue")
 		untilScalar(t, p.node("minitrue").url, "sum(count_over_time(power[40d]))", func(v float64) bool { return v == days*each*1000 })
 	})
+}
+
+// askBesideAMerge sends four queries about all samples since a time (ms), while the node merges at
+// full speed. The node may end some of them for lack of memory. Those work afterwards.
+func askBesideAMerge(t *testing.T, n *node, since int64) {
+	queries := []string{"sum(power)", "topk(5,avg_over_time(power[1d]))", "max(max_over_time(power[3h]))", "power"}
+	errs := make([]error, len(queries))
+	ask := func(i int) {
+		_, errs[i] = fetch(fmt.Sprintf("%s/api/v1/query_range?query=%s&start=%d&end=%d&step=12h", n.url, queries[i], since/1000, time.Now().Unix()))
+	}
+	var panels sync.WaitGroup
+	for i := range queries {
+		panels.Go(func() { ask(i) })
+	}
+	if code, text := requestAs(t, "POST", n.url+"/api/v1/admin/tsdb/compact", "", ""); code/100 != 2 {
+		t.Error(code, text)
+	}
+	if panels.Wait(); !slices.Contains(errs, nil) {
+		t.Errorf("no query works beside a merge: %v", errs)
+	}
+	for i, err := range errs {
+		if err == nil || strings.Contains(err.Error(), "short of memory") {
+			ask(i)
+		}
+	}
+	if err := errors.Join(errs...); err != nil {
+		t.Error(err)
+	}
 }
 
 // Three nodes for a hall take samples from sensors, Mosquitto and Prometheus. One is killed under

@@ -101,6 +101,11 @@ func TestMemoryOfQueries(t *testing.T) {
 		clients.Wait()
 		checkMemory(t, n, a.name)
 	}
+	// The clients have left in the middle of their answers. The node notices that a moment later.
+	proc.Until(t, "the queries have given their memory back", func() error {
+		text, err := fetch(n.url + "/metrics")
+		return check(strings.Contains(string(text), `minitrue_memory_used_bytes{part="queries"} 0`), "they have not: %v", err)
+	})
 	text, err := fetch(n.url + "/metrics")
 	if err != nil {
 		t.Fatal(err)
