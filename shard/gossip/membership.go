@@ -47,8 +47,8 @@ type Membership struct {
 	mu        sync.Mutex // guards the fields below; not held while waiting for the disk or for memberlist
 	identity  identity
 	set       *merkle.Set
-	decoded   state                // see state
-	waiting   []merkle.Record      // see merge
+	decoded   state                // cache of the decoded records
+	waiting   []merkle.Record      // received, and not merged yet
 	mergedAt  time.Time            // when merge last changed a record
 	up        map[string]bool      // other nodes, by ID
 	changed   chan struct{}        // closed when the view changes
