@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/minitrue/minitrue/chunk/programtest"
+	"github.com/minitrue/minitrue/cmd/internal/browsertest"
 )
 
 // attacker is a page that attacks a node from another site, and lists the attacks that succeed.
@@ -33,7 +34,7 @@ Promise.all([
 
 // A real browser runs the attack of a page on a local node, and the attack changes nothing.
 func TestChromiumCannotUseANode(t *testing.T) {
-	chromium := programtest.Find(t, "chromium") // TestPagesCannotUseANode sends the same headers without it
+	programtest.Find(t, "chromium") // TestPagesCannotUseANode sends the same headers without it
 	t.Parallel()
 	n := startNode(t)
 	if code, text := requestAs(t, "POST", n.url+"/write", "", "power,from=owner value=1"); code != 204 {
@@ -51,8 +52,7 @@ func TestChromiumCannotUseANode(t *testing.T) {
 	}))
 	defer site.Close()
 	browser := func(args ...string) *exec.Cmd {
-		return exec.CommandContext(t.Context(), chromium, append([]string{"--headless", "--no-sandbox", "--disable-gpu",
-			"--user-data-dir=" + t.TempDir(), "--host-resolver-rules=MAP evil.example 127.0.0.1"}, args...)...)
+		return browsertest.Command(t, append(args, "--host-resolver-rules=MAP evil.example 127.0.0.1")...)
 	}
 	port := func(address string) string {
 		u, err := url.Parse(address)
@@ -79,8 +79,9 @@ func TestChromiumCannotUseANode(t *testing.T) {
 		t.Errorf("%v series after the page has written and deleted, %v", got, err)
 	}
 	rebound := "http://" + net.JoinHostPort("evil.example", port(n.url)) + "/api/v1/query?query=power"
-	got, err := browser("--dump-dom", rebound).Output()
-	if err != nil || !strings.Contains(string(got), "does not have the name") || strings.Contains(string(got), "owner") {
+	dump, got := browser("--dump-dom", rebound), &strings.Builder{}
+	dump.Stdout = got
+	if err := dump.Run(); err != nil || !strings.Contains(got.String(), "does not have the name") || strings.Contains(got.String(), "owner") {
 		t.Errorf("by DNS rebinding the page reads %s, %v", got, err)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"strings"
@@ -26,12 +27,23 @@ type Tab struct {
 	Errors  []string // what the page has written to the console as errors, and what it did not catch
 }
 
+// Command returns a command that runs Chromium without a window, and skips the test where there is
+// none. The end of the test kills it, and removes its profile.
+func Command(t testing.TB, arguments ...string) *exec.Cmd {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), programtest.Find(t, "chromium"),
+		append([]string{"--headless", "--no-sandbox", "--disable-gpu", "--user-data-dir=" + t.TempDir()}, arguments...)...)
+	// Chromium's other processes live a little longer, and still write to the profile. They inherit
+	// its output. So Wait waits for them when the output is a pipe.
+	cmd.Stdout, cmd.WaitDelay = io.Discard, time.Minute
+	return cmd
+}
+
 // Open starts Chromium with a tab of this size in pixels, and skips the test where there is none.
 // Both end with the test.
 func Open(t testing.TB, width, height int, arguments ...string) *Tab {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), programtest.Find(t, "chromium"), append([]string{"--headless", "--no-sandbox", "--disable-gpu", "--hide-scrollbars",
-		"--remote-debugging-port=0", fmt.Sprintf("--window-size=%d,%d", width, height), "--user-data-dir=" + t.TempDir()}, arguments...)...)
+	cmd := Command(t, append([]string{"--hide-scrollbars", "--remote-debugging-port=0", fmt.Sprintf("--window-size=%d,%d", width, height)}, arguments...)...)
 	text, err := cmd.StderrPipe()
 	if err != nil {
 		t.Fatal(err)
