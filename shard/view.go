@@ -1,6 +1,9 @@
 package shard
 
-import "cmp"
+import (
+	"cmp"
+	"slices"
+)
 
 // Member is a node as other nodes see it.
 type Member struct {
@@ -24,3 +27,11 @@ type View struct {
 
 // Alone reports whether this node is the only one.
 func (v *View) Alone() bool { return len(v.Members) == 1 && v.Self == 0 }
+
+// Accepts reports whether this node may store a write that was sent by the ring of an epoch. A node
+// that leaves accepts only its own ring. With another one, the next owners may not get the write,
+// and this node may have handed its data over already.
+func (v *View) Accepts(epoch uint64, partition uint16) bool {
+	return v.Self >= 0 && slices.Contains(v.Ring.Writers(partition), uint8(v.Self)) &&
+		(epoch == v.Ring.Epoch() || v.Ring.Nodes()[v.Self].State != Leaving)
+}

@@ -618,7 +618,7 @@ func (w *world) deliver(now func(send) bool) {
 			if !w.reaches(s.from, s.to) || w.loss > 0 && w.r.IntN(w.loss) == 0 {
 				return true
 			}
-			if to.view.Self < 0 || to.view.Ring.Epoch() != x.ring.Epoch() && !to.view.Ring.Written(to.view.Self).Has(x.of.partition) {
+			if !to.view.Accepts(x.ring.Epoch(), x.of.partition) {
 				return true // refused as stale
 			}
 			to.store.put(x.of, x.t, 1)

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -65,7 +64,7 @@ type handler struct {
 // answers
 //
 //	200  everything is durable except for the series in the answer
-//	409  the sender knows another ring, and sends series that this node does not own ([peer.ErrStale])
+//	409  the sender knows another ring, and this node leaves or does not own a series ([peer.ErrStale])
 //	412  this node does not know the id of a series, or one of several writes is older than a delete
 //	503  this node cannot store now, or does not know of a delete that the sender has applied
 //
@@ -184,7 +183,7 @@ func (h *handler) checkOwners(r *http.Request, b *series.Batch) error {
 	}
 	for i := range b.Series {
 		p := shard.PartitionOfKey(b.Series[i].Key, h.o.DeviceLabel)
-		if v.Self < 0 || !slices.Contains(v.Ring.Writers(p), uint8(v.Self)) {
+		if !v.Accepts(theirs, p) {
 			return request.Errorf(http.StatusConflict, "partition %d is not for this node: it knows the ring %016x, and the request is for %016x", p, v.Ring.Epoch(), theirs)
 		}
 	}
