@@ -284,3 +284,21 @@ func BenchmarkPage(b *testing.B) {
 		b.ReportMetric(all, "ms-all")
 	}
 }
+
+// A door opens after the page has asked for the last values, and before its WebSocket is there.
+func TestPageMissesNothingWhileItConnects(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	n := startNode(t)
+	importLines(t, n, fmt.Sprintf(`angle{device_id="door"} 11 %d`, time.Now().UnixMilli()))
+	b := browsertest.Open(t, 1200, 800)
+	b.Prepare(`WebSocket = new Proxy(WebSocket, { construct(Socket, args) {
+		const write = new XMLHttpRequest()
+		write.open("POST", "/api/v1/import/prometheus", false)
+		write.send('angle{device_id="door"} 87')
+		return new Socket(...args)
+	} })`)
+	b.Go(n.url)
+	b.Until(`document.querySelector(".devices")?.innerText.includes("87")`)
+	noErrors(t, b)
+}

@@ -127,6 +127,12 @@ func (b *Tab) Go(url string) {
 	b.call("Page.navigate", map[string]any{"url": url})
 }
 
+// Prepare runs a script before those of each page.
+func (b *Tab) Prepare(script string) {
+	b.t.Helper()
+	b.call("Page.addScriptToEvaluateOnNewDocument", map[string]any{"source": script})
+}
+
 // Screen gives the tab the size of another device, in pixels, and a light or dark theme.
 func (b *Tab) Screen(width, height int, dark bool) {
 	b.t.Helper()

@@ -1,7 +1,8 @@
 // The devices that the part Now shows, kept up to date.
 
 import { signal, batch } from "@preact/signals"
-import { deviceLabel } from "./api.js"
+import { deviceLabel, read } from "./api.js"
+import { ask as lastValues } from "./early.js"
 
 // The reading that stands for a device, in this order.
 const important = ["temperature", "power", "humidity", "soil_moisture", "energy_total", "contact", "state"]
@@ -89,25 +90,35 @@ export class Devices {
     const ask = wait => {
       if (!asked && !ended) asked = setTimeout(reload, wait)
     }
+    const take = (labels, value, time) => {
+      const s = this.byKey.get(key(labels))
+      if (!s) return ask(2000) // other readings of the new device come in the meantime
+      if (time < s.time && s.time < Date.now() / 1000) return // it is late
+      s.value = Number(value)
+      s.time = time
+      s.device.last = Math.max(s.device.last, time)
+      changed.add(s.device)
+    }
+    // catchUp fetches the values that came before the socket was open.
+    const catchUp = async () => {
+      const newest = Math.min(this.list.reduce((t, d) => Math.max(t, d.last), 0) || Infinity, Date.now() / 1000)
+      for (const g of (await read(lastValues(newest - 60))).groups ?? []) {
+        if (g.last_time > (this.byKey.get(key(g.labels))?.time ?? 0)) take(g.labels, g.result, g.last_time)
+      }
+    }
     const connect = () => {
       const url = new URL(`ws?every=250ms&match[]=${encodeURIComponent(`{${deviceLabel}!=""}`)}`, location.href)
       url.protocol = url.protocol.replace("http", "ws")
       url.hash = ""
       socket = new WebSocket(url)
-      socket.onopen = () => { this.live.value = true }
+      socket.onopen = () => {
+        this.live.value = true
+        catchUp().catch(() => ask(10_000))
+      }
       socket.onmessage = e => {
         const all = JSON.parse(e.data)
         if (all.dropped) ask(10_000) // the lost values may be the last ones for long
-        if (!Array.isArray(all)) return
-        for (const { labels, value, timestamp } of all) {
-          const s = this.byKey.get(key(labels))
-          if (s) {
-            s.value = Number(value)
-            s.time = timestamp / 1000
-            s.device.last = Math.max(s.device.last, s.time)
-            changed.add(s.device)
-          } else ask(2000) // other readings of the new device come in the meantime
-        }
+        if (Array.isArray(all)) for (const s of all) take(s.labels, s.value, s.timestamp / 1000)
       }
       socket.onclose = () => {
         if (ended) return

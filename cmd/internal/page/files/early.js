@@ -3,9 +3,10 @@
 
 const days = 8 // a device that was silent for longer is gone
 
-const ask = () => fetch("./query", { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify({
+// ask asks for the last values since a time in s.
+export const ask = (since = Date.now() / 1000 - days * 86_400) => fetch("./query", { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify({
   matchers: `{${document.documentElement.dataset.device}!=""}`, operation: "last", group_by: ["*"],
-  start_time: Math.floor(Date.now() / 1000) - days * 86_400, end_time: 0 }) })
+  start_time: Math.floor(since), end_time: 0 }) })
 
 let first = /^#\/(explore|came|node)/.test(location.hash) ? undefined : ask()
 first?.catch(() => {}) // whoever takes it sees the error
