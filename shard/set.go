@@ -2,6 +2,7 @@ package shard
 
 import (
 	"context"
+	"encoding/base64"
 	"encoding/binary"
 	"fmt"
 	"iter"
@@ -72,6 +73,20 @@ func (s *Set) Intersect(o *Set) {
 	}
 }
 
+// And returns the partitions that are in both sets.
+func (s *Set) And(o *Set) *Set {
+	both := *s
+	both.Intersect(o)
+	return &both
+}
+
+// Without returns the partitions that are not in another set.
+func (s *Set) Without(o *Set) *Set {
+	rest := *s
+	rest.Minus(o)
+	return &rest
+}
+
 // setBytes is the size of a set on the wire.
 const setBytes = Partitions / 8
 
@@ -94,6 +109,24 @@ func SetFromBytes(b []byte) (*Set, error) {
 		s.words[i] = binary.LittleEndian.Uint64(b[8*i:])
 	}
 	return s, nil
+}
+
+// MarshalText returns the wire format in Base64.
+func (s *Set) MarshalText() ([]byte, error) {
+	return base64.StdEncoding.AppendEncode(nil, s.AppendTo(nil)), nil
+}
+
+// UnmarshalText decodes the result of MarshalText.
+func (s *Set) UnmarshalText(text []byte) error {
+	b, err := base64.StdEncoding.AppendDecode(nil, text)
+	if err != nil {
+		return err
+	}
+	read, err := SetFromBytes(b)
+	if err == nil {
+		*s = *read
+	}
+	return err
 }
 
 type onlyKey struct{}

@@ -10,6 +10,7 @@ import (
 	"github.com/minitrue/minitrue/chunk/block/index"
 	"github.com/minitrue/minitrue/chunk/block/parquet"
 	"github.com/minitrue/minitrue/chunk/disk"
+	"github.com/minitrue/minitrue/chunk/pack"
 )
 
 // Options are the options of Open. The zero value is ready for use.
@@ -18,6 +19,7 @@ type Options struct {
 	Logger   *slog.Logger // nil means no logs
 	ReadOnly bool         // never write: a damaged or missing index is then an error
 	Cache    *Cache       // for decompressed data, shared by many blocks; nil means a cache of its own
+	Packs    *pack.Reader // for the samples of a stub; nil means that they cannot be read
 }
 
 // Block is an open block. It is safe for concurrent use while the caller holds a reference.
@@ -28,6 +30,7 @@ type Block struct {
 	log    *slog.Logger
 	ro     bool // never write
 	cache  *Cache
+	packs  *pack.Reader
 	rows   *columns
 	series *columns
 	index  *index.Index
@@ -64,7 +67,7 @@ func Open(dir string, o Options) (*Block, error) {
 	if o.Cache == nil {
 		o.Cache = NewCache(0)
 	}
-	b := &Block{dir: dir, fs: o.FS, log: o.Logger, ro: o.ReadOnly, cache: o.Cache, serial: serials.Add(1)}
+	b := &Block{dir: dir, fs: o.FS, log: o.Logger, ro: o.ReadOnly, cache: o.Cache, packs: o.Packs, serial: serials.Add(1)}
 	b.refs.Store(1)
 	if err := b.open(); err != nil {
 		b.unmap()

@@ -103,7 +103,7 @@ func decodeDigests(data []byte, id [16]byte) ([]byte, error) {
 
 // storeDigests writes the file, if it is worth its room.
 func (b *Block) storeDigests(raw []byte) {
-	if b.ro || b.meta.Samples < digestWorth*uint64(len(raw)/digestSize) {
+	if b.ro || !b.Stub() && b.meta.Samples < digestWorth*uint64(len(raw)/digestSize) {
 		return
 	}
 	if err := disk.WriteFile(b.fs, filepath.Join(b.dir, DigestsFile), encodeDigests(raw, b.meta.ULID)); err != nil {

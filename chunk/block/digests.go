@@ -7,7 +7,9 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/minitrue/minitrue/chunk"
 	"github.com/minitrue/minitrue/chunk/series"
+	"github.com/minitrue/minitrue/shard"
 )
 
 // Digests are the digests of a block's samples, sorted by window and partition. Digests of no
@@ -85,4 +87,33 @@ func SumDigests(ds ...Digests) Digests {
 		raw = appendDigest(raw, l)
 	}
 	return Digests{raw}
+}
+
+// DigestsOf returns the digests of leaves.
+func DigestsOf(leaves []shard.Leaf) Digests {
+	var d Digests
+	for _, l := range leaves {
+		d.raw = appendDigest(d.raw, digest{chunk.Window(l.Window), l.Partition, l.Digest})
+	}
+	return SumDigests(d) // sorts them
+}
+
+// Within returns the digests of some partitions.
+func (d Digests) Within(parts *shard.Set) (in Digests) {
+	for i := range d.Len() {
+		if w, p, sum := d.At(i); parts.Has(p) {
+			in.raw = appendDigest(in.raw, digest{w, p, sum})
+		}
+	}
+	return in
+}
+
+// ByPartition adds up the windows of each partition.
+func (d Digests) ByPartition() map[uint16]series.Digest {
+	sums := map[uint16]series.Digest{}
+	for i := range d.Len() {
+		_, p, sum := d.At(i)
+		sums[p] = sums[p].Plus(sum)
+	}
+	return sums
 }

@@ -23,6 +23,12 @@
 //	│ PAR1 │ header │ min_time … │ times │ data │ data │ … │ header │ …    │ footer │
 //	└──────┴────────┴────────────┴───────┴──────┴──────┴───┴───────────────┴────────┘
 //
+// # Stubs
+//
+// A stub is a block that has its samples in a bucket. Its column data has the place of each chunk
+// (package pack). Its column times has one byte for a series that reports seldom. All else is as in
+// other blocks, so only [Block.Chunk] needs the bucket.
+//
 // # Damage
 //
 // The checksum of a page is verified whenever it is decompressed. The index is verified when the

@@ -39,6 +39,7 @@ type Meta struct {
 	Samples uint64               `json:"samples"`
 	Needs   []string             `json:"needs,omitempty"` // features that a reader must know
 	Files   map[string]file.Meta `json:"files"`
+	Packs   Packs                `json:"packs,omitempty"` // where the samples of a stub are
 	Origin
 }
 
@@ -117,7 +118,7 @@ func decodeMeta(b []byte) (Meta, error) {
 	switch {
 	case m.Version != Version:
 		return Meta{}, fmt.Errorf("%w: format version %d, this program reads version %d", file.ErrUnsupported, m.Version, Version)
-	case len(m.Needs) > 0:
+	case len(m.Needs) > 0 && !slices.Equal(m.Needs, []string{needsPacks}):
 		return Meta{}, fmt.Errorf("%w: it needs %q", file.ErrUnsupported, m.Needs)
 	case m.MinTime > m.MaxTime:
 		return Meta{}, fmt.Errorf("its time range %d to %d is empty", m.MinTime, m.MaxTime)

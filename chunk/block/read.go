@@ -206,9 +206,8 @@ func (g *group) row(row uint32) Row {
 	}
 }
 
-// Chunk returns the chunk of a row, verified. Its bytes are read-only. They stay valid after the
-// block is closed.
-func (b *Block) Chunk(r Row) (chunk.Chunk, error) {
+// Stored returns the chunk of a row as the file has it. Only a stub differs from [Block.Chunk].
+func (b *Block) Stored(r Row) (chunk.Chunk, error) {
 	c := chunk.Chunk{Stats: r.Stats, Encoding: r.Encoding}
 	g, err := b.rows.group(r.Num, 0)
 	if err != nil {

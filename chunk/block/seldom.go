@@ -14,15 +14,11 @@ func (b *Block) Seldom() ([]uint32, error) {
 		var found []uint32
 		var g group
 		for ord := range b.index.Series {
-			var tail pace.Tail
-			for from, to := b.index.RowsOf(ord); from < to && !tail.Done(); to-- {
-				c, err := b.times(&g, to-1)
-				if err != nil {
-					return nil, fmt.Errorf("find series that report seldom: %w", err)
-				}
-				tail.Prepend(&c)
+			seldom, err := b.endsSeldom(&g, ord)
+			if err != nil {
+				return nil, fmt.Errorf("find series that report seldom: %w", err)
 			}
-			if tail.Seldom() {
+			if seldom {
 				found = append(found, ord)
 			}
 		}
@@ -34,6 +30,18 @@ func (b *Block) Seldom() ([]uint32, error) {
 	return d.places, nil
 }
 
+func (b *Block) endsSeldom(g *group, ord uint32) (bool, error) {
+	var tail pace.Tail
+	for from, to := b.index.RowsOf(ord); from < to && !tail.Done(); to-- {
+		c, err := b.times(g, to-1)
+		if err != nil || b.Stub() {
+			return len(c.Times) > 0, err
+		}
+		tail.Prepend(&c)
+	}
+	return tail.Seldom(), nil
+}
+
 // times returns the chunk of a row with its counts and times. g keeps the row group between calls.
 func (b *Block) times(g *group, row uint32) (c chunk.Chunk, err error) {
 	if g.rowGroup == nil || row-g.first >= uint32(g.n) {
@@ -43,7 +51,7 @@ func (b *Block) times(g *group, row uint32) (c chunk.Chunk, err error) {
 	}
 	r := g.row(row)
 	if r.Encoding == chunk.XOR {
-		return b.Chunk(r)
+		return b.Stored(r)
 	}
 	c.Stats, c.Encoding = r.Stats, r.Encoding
 	c.Times, err = b.rows.timesOf(g.rowGroup, row-g.first)

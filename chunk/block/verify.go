@@ -16,7 +16,7 @@ import (
 const sumTolerance = 1e-9
 
 // Verify reads the whole block. It checks every checksum, the order of series, rows and times, and
-// the statistics of every chunk. An error is a [*CorruptError].
+// the statistics of every chunk. It does not read a bucket. An error is a [*CorruptError].
 func (b *Block) Verify() error {
 	defer b.forget()
 	for _, c := range []*columns{b.series, b.rows} {
@@ -86,8 +86,8 @@ func (b *Block) verifyRow(r Row) (err error) {
 			err = b.corrupt(ChunksFile, fmt.Errorf("row %d: decode chunk: %v", r.Num, p))
 		}
 	}()
-	c, err := b.Chunk(r)
-	if err != nil {
+	c, err := b.Stored(r)
+	if err != nil || b.Stub() {
 		return err
 	}
 	got, err := c.Measure()

@@ -14,6 +14,7 @@ import (
 
 	"github.com/minitrue/minitrue/chunk"
 	"github.com/minitrue/minitrue/chunk/block"
+	"github.com/minitrue/minitrue/chunk/pack"
 	"github.com/minitrue/minitrue/chunk/throttle"
 	"github.com/minitrue/minitrue/shard"
 )
@@ -29,6 +30,7 @@ type MergeOptions struct {
 	Times   *chunk.Interval                                   // drop samples at other times; nil means keep all
 	Part    bool                                              // other blocks get the dropped samples, and the last of them names the parents
 	Share   float64                                           // share of one core; 0 means 1
+	Pack    *pack.Writer                                      // takes the samples, so that the new block is a stub; nil means none
 
 	limiter throttle.Limiter // clock of the pauses, for tests
 }
@@ -100,8 +102,10 @@ type input struct {
 }
 
 type merger struct {
-	w    *block.Writer
-	emit func(block.Series) error // writes a series from the chunks in from
+	w     *block.Writer
+	emit  func(block.Series) error // writes a series from the chunks in from
+	chunk func(*block.Block, block.Row) (chunk.Chunk, error)
+	pack  *pack.Writer
 
 	resolution int64 // resolution of downsampled blocks; ms
 	deleted    func(*block.Block, uint32) []chunk.Interval
@@ -129,6 +133,7 @@ type sourced struct {
 // begin starts a block. Its chunks do not cross windows of that length (ms).
 func (m *merger) begin(ctx context.Context, root string, o MergeOptions, window int64) (err error) {
 	m.cut.Window, m.deleted, m.keep = window, o.Deleted, o.Keep
+	m.chunk, m.pack = (*block.Block).Chunk, o.Pack
 	m.share, m.limiter = cmp.Or(o.Share, 1), o.limiter
 	o.Writer.Pause = func() { m.limiter.Pause(ctx, m.share) }
 	m.w, err = block.Create(root, o.Writer)
@@ -213,7 +218,13 @@ func (m *merger) merged(s block.Series) (err error) {
 	if m.out, err = m.cut.Append(m.out[:0], m.in); err != nil {
 		return fmt.Errorf("series %s: %w", s.Labels, err)
 	}
-	return m.w.Append(s, m.out)
+	if m.pack == nil {
+		return m.w.Append(s, m.out)
+	}
+	if err := block.Pack(m.pack, m.out); err != nil {
+		return err
+	}
+	return m.w.AppendStub(s, m.out)
 }
 
 // collect reads the chunks of the current series of an input.
@@ -228,7 +239,7 @@ func (m *merger) collect(i int) (err error) {
 	}
 	gone = append(gone, m.others...)
 	for _, r := range m.rows {
-		c, err := in.b.Chunk(r)
+		c, err := m.chunk(in.b, r)
 		if err != nil {
 			return err
 		}

@@ -32,6 +32,7 @@ func (s *Store) openBlocks() error {
 	for _, id := range ids {
 		b, err := s.openBlock(id)
 		if err != nil {
+			s.aside[s.blockDir(id)] = true
 			if err := s.quarantine(id, err); disk.Full(err) {
 				s.o.Logger.Error("a damaged block is not used, but could not be set aside", "block", id, "err", err)
 			} else if err != nil {
@@ -50,7 +51,7 @@ func (s *Store) openBlocks() error {
 }
 
 func (s *Store) openBlock(id ulid.ULID) (*block.Block, error) {
-	b, err := block.Open(s.blockDir(id), block.Options{FS: s.o.FS, Logger: s.o.Logger, Cache: s.cache})
+	b, err := block.Open(s.blockDir(id), block.Options{FS: s.o.FS, Logger: s.o.Logger, Cache: s.cache, Packs: s.o.Packs})
 	if err == nil && b.Reindexed() {
 		s.m.reindexed.Inc()
 	}

@@ -116,6 +116,9 @@ func (s *Store) planDeletes(now int64, o compact.Options) (jobs []compact.Job) {
 	s.viewMu.Lock()
 	defer s.viewMu.Unlock()
 	for b, m := range s.masks {
+		if b.Stub() {
+			continue
+		}
 		meta := b.Meta()
 		much := slices.ContainsFunc(m, func(h tombstone.Hidden) bool {
 			return h.Ords == nil || 4*uint64(len(h.Ords)) >= meta.Series

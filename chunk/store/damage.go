@@ -91,12 +91,15 @@ func (s *Store) quarantined() ([]block.Meta, error) {
 	for _, e := range entries {
 		m, err := block.ReadMeta(filepath.Join(dir, e.Name()))
 		if err != nil {
-			m = block.Meta{MinTime: math.MinInt64, MaxTime: math.MaxInt64}
+			m = anyBlock()
 		}
 		metas = append(metas, m)
 	}
 	return metas, nil
 }
+
+// anyBlock describes an unknown block.
+func anyBlock() block.Meta { return block.Meta{MinTime: math.MinInt64, MaxTime: math.MaxInt64} }
 
 func exists(path string) bool {
 	_, err := os.Lstat(path)

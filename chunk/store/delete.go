@@ -136,7 +136,7 @@ func (s *Store) addTombstone(ctx context.Context, id string, mint, maxt int64, m
 			masks[b] = append(slices.Clip(masks[b]), more...)
 		}
 	}
-	aside, err := s.quarantined()
+	aside, err := s.absent()
 	if err != nil {
 		return 0, err
 	}
@@ -156,8 +156,8 @@ func (s *Store) addTombstone(ctx context.Context, id string, mint, maxt int64, m
 	return len(had), nil
 }
 
-// seq returns the number of the latest delete.
-func (s *Store) seq() uint64 {
+// Seq returns the number of the latest delete.
+func (s *Store) Seq() uint64 {
 	s.viewMu.Lock()
 	defer s.viewMu.Unlock()
 	return s.tombs.Seq
@@ -198,7 +198,7 @@ func (s *Store) forgetTombstones() error {
 		}
 	}
 	s.viewMu.Unlock()
-	aside, err := s.quarantined()
+	aside, err := s.absent()
 	if err != nil {
 		return fmt.Errorf("forget deletes: %w", err)
 	}

@@ -54,6 +54,11 @@
 // Each series belongs to one partition (package shard). A context can limit a reader to some
 // partitions. Merges drop the partitions that this node does not own.
 //
+// # Stubs
+//
+// Package archive replaces old blocks by stubs. Readers, digests and tombstones treat a stub like
+// any block. Merges and snapshots leave it out.
+//
 // # Damage
 //
 // If a checksum of a block fails, the store rebuilds its index or moves the block to quarantine,

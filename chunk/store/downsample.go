@@ -72,7 +72,12 @@ func (s *Store) downsample(ctx context.Context, now int64, o compact.Options, sh
 		if len(jobs) == 0 {
 			continue
 		}
-		return true, s.downsampleJob(ctx, jobs[0], share)
+		err := s.downsampleJob(ctx, jobs[0], share)
+		if _, away := errors.AsType[*block.AwayError](err); away { // merges must go on
+			s.o.Logger.Warn("downsampling waits for the bucket", "err", err)
+			return false, nil
+		}
+		return true, err
 	}
 	return false, nil
 }

@@ -89,7 +89,7 @@ func (s *Store) planExpired(now int64, o compact.Options) (jobs []compact.Job, e
 	v.ReleaseMemory()
 	metas := s.metas()
 	s.ages.Keep(metas)
-	for _, b := range slices.Concat(v.Blocks, v.Coarse) {
+	for _, b := range local(v) {
 		m := b.Meta()
 		first, err := v.FirstTimes(b)
 		if err != nil {

@@ -98,10 +98,7 @@ func (s *Store) flush(ctx context.Context, t *view.Table) error {
 		return fmt.Errorf("flush: %w", err)
 	}
 	var made []*block.Block
-	origin := block.Origin{Generation: 1, Seq: s.seq()}
-	for _, m := range s.metas() {
-		origin.Generation = max(origin.Generation, m.Generation+1)
-	}
+	origin := block.Origin{Generation: s.nextGeneration(), Seq: s.Seq()}
 	for _, r := range ranges(t.Memtable) {
 		b, err := s.writeBlock(ctx, t, r, origin, rest)
 		if err != nil {
@@ -128,6 +125,14 @@ func (s *Store) flush(ctx context.Context, t *view.Table) error {
 	t.Release()
 	signal(s.merge)
 	return s.dropLog(rest)
+}
+
+// nextGeneration returns the generation for a block with new samples.
+func (s *Store) nextGeneration() (n uint64) {
+	for _, m := range s.metas() {
+		n = max(n, m.Generation)
+	}
+	return n + 1
 }
 
 // dropLog removes the log of flushed memtables. A delete must wait for it: the next start would

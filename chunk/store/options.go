@@ -8,6 +8,7 @@ import (
 
 	"github.com/minitrue/minitrue/chunk/compact"
 	"github.com/minitrue/minitrue/chunk/disk"
+	"github.com/minitrue/minitrue/chunk/pack"
 	"github.com/minitrue/minitrue/chunk/series"
 	"github.com/minitrue/minitrue/chunk/store/retention"
 	"github.com/minitrue/minitrue/chunk/throttle"
@@ -30,6 +31,7 @@ type Options struct {
 	RetentionSize int64                  // maximum size of all blocks; 0 means no limit
 	Downsample    []retention.Resolution // from fine to coarse; nil means none
 	Rules         []retention.Rule       // exceptions from Retention; see Store.Retain
+	Packs         *pack.Reader           // reads samples that have moved to a bucket; nil means no bucket
 	Limits        series.Limits
 	MaxSeries     int    // maximum number of active series; 0 means no limit
 	SeriesBytes   int64  // maximum memory for the labels of active series; 0 means no limit
@@ -73,9 +75,6 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Metadata == 0 {
 		o.Metadata = 100_000
-	}
-	if o.TextBytes == 0 {
-		o.TextBytes = 64 << 20
 	}
 	if o.TextBytes == 0 {
 		o.TextBytes = 64 << 20

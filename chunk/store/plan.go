@@ -8,9 +8,11 @@ import (
 
 	"github.com/oklog/ulid/v2"
 
+	"github.com/minitrue/minitrue/chunk"
 	"github.com/minitrue/minitrue/chunk/block"
 	"github.com/minitrue/minitrue/chunk/compact"
 	"github.com/minitrue/minitrue/chunk/store/retention"
+	"github.com/minitrue/minitrue/chunk/store/view"
 	"github.com/minitrue/minitrue/shard"
 )
 
@@ -23,8 +25,11 @@ func (s *Store) plan(now int64, o compact.Options) []compact.Job {
 	}
 	groups := map[group][]block.Meta{}
 	for _, m := range s.metas() {
-		if level := s.level(m); level >= 0 {
+		if level := s.level(m); level >= 0 && !m.Stub() {
 			g := group{level, p.Span(c, level, m.MaxTime)}
+			if level == 0 && s.o.Packs != nil {
+				g.span = min(cmp.Or(g.span, Period), Period)
+			}
 			groups[g] = append(groups[g], m)
 		}
 	}
@@ -53,7 +58,7 @@ func (s *Store) planLong(o compact.Options) (jobs []compact.Job) {
 	for _, m := range s.metas() {
 		own := o
 		own.MaxRange = p.Span(c, 0, m.MaxTime)
-		if least := c.Least(0); m.Resolution > 0 || own.MaxRange == 0 || least != retention.Never && (m.MinTime < least-expireAfter || m.MaxTime < least) {
+		if least := c.Least(0); m.Resolution > 0 || m.Stub() || own.MaxRange == 0 || least != retention.Never && (m.MinTime < least-expireAfter || m.MaxTime < least) {
 			continue
 		}
 		if r := compact.RangeOf(m, own); m.MaxTime-m.MinTime >= 2*r.Milliseconds() {
@@ -63,9 +68,16 @@ func (s *Store) planLong(o compact.Options) (jobs []compact.Job) {
 	return jobs
 }
 
-// split rewrites a block as several. Only the last one names the old block as its parent. If the
-// node dies in between, the old block is still there, and duplicate samples count once.
+// split rewrites a block as several that are as short as retention wants them.
 func (s *Store) split(ctx context.Context, job compact.Job, share float64) error {
+	return s.splitAt(ctx, job, share, func(v *view.View, b *block.Block) ([]chunk.Interval, error) {
+		return v.Policy.Parts(v.Cuts, b.Meta()), nil
+	})
+}
+
+// splitAt rewrites a block as several. Only the last one names the old block as its parent. If the
+// node dies in between, the old block is still there, and duplicate samples count once.
+func (s *Store) splitAt(ctx context.Context, job compact.Job, share float64, times func(*view.View, *block.Block) ([]chunk.Interval, error)) error {
 	v := s.view()
 	defer v.Close()
 	v.ReleaseMemory()
@@ -73,7 +85,10 @@ func (s *Store) split(ctx context.Context, job compact.Job, share float64) error
 	if i < 0 {
 		return nil // it was quarantined
 	}
-	parts := v.Policy.Parts(v.Cuts, v.Blocks[i].Meta())
+	parts, err := times(v, v.Blocks[i])
+	if err != nil {
+		return err
+	}
 	for n, part := range parts {
 		o := compact.MergeOptions{Window: job.Range, Share: share, Times: &part, Part: n < len(parts)-1}
 		old := job.Blocks
@@ -103,7 +118,7 @@ func (s *Store) planForeign(o compact.Options) (jobs []compact.Job, err error) {
 	if s.foreign == nil || s.foreign.own != v.Own {
 		s.foreign = &foreign{own: v.Own, series: map[ulid.ULID]uint64{}}
 	}
-	for _, b := range slices.Concat(v.Blocks, v.Coarse) {
+	for _, b := range local(v) {
 		n, err := s.foreign.of(b)
 		if err != nil {
 			return nil, err

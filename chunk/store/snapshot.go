@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/oklog/ulid/v2"
@@ -27,7 +26,7 @@ const halfMade = ".tmp"
 var snapshotName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$`)
 
 // Snapshot makes a data folder with everything that was appended before, and returns its path. It
-// lies in the store's own folder, under the given name.
+// lies in the store's own folder, under the given name. It leaves out samples in a bucket.
 //
 // Snapshot hard-links the blocks, which takes no room, or copies them where links are not
 // supported. After an error or a crash there is no snapshot. Appends and queries go on meanwhile.
@@ -79,7 +78,7 @@ func (s *Store) link(ctx context.Context, to string) error {
 	v := s.view()
 	defer v.Close()
 	v.ReleaseMemory()
-	for _, b := range slices.Concat(v.Blocks, v.Coarse) {
+	for _, b := range local(v) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}

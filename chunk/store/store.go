@@ -60,6 +60,8 @@ type Store struct {
 	masks  map[*block.Block]tombstone.Mask // what tombstones hide, for blocks where they hide something; copied on write
 	own    *shard.Set                      // see Own; immutable
 
+	expected *block.AwayError // see Expect; guarded by viewMu
+
 	refused      atomic.Bool   // a series was refused because of MaxSeries or SeriesBytes since idle series were last counted
 	looked       time.Time     // when idle series were last counted; used by runFlush only
 	broken       atomic.Bool   // the log failed; the next write mends it first
@@ -76,7 +78,7 @@ type Store struct {
 	tombMu     sync.Mutex                 // held to change tombs or masks; after flushMu and compactMu, before viewMu; guards tombsStale
 	tombsStale bool                       // the tombstones on disk may differ from tombs
 	damageMu   sync.Mutex                 // held to handle a damaged block; after compactMu, before tombMu; guards aside
-	aside      map[string]bool            // folders of open blocks that were quarantined
+	aside      map[string]bool            // folders of blocks that were quarantined
 	compactMu  sync.Mutex                 // serializes merges and retention; guards what follows
 	empty      map[int64][]block.Coverage // by resolution: days without samples
 	emptyFor   *shard.Set                 // the partitions that were owned when empty was filled

@@ -7,6 +7,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/minitrue/minitrue/chunk"
 	"github.com/minitrue/minitrue/chunk/block"
 	"github.com/minitrue/minitrue/chunk/series"
@@ -181,4 +183,10 @@ func byPartition(leaves []shard.Leaf) []shard.Leaf {
 		at[l.Partition]++
 	}
 	return out
+}
+
+// OfBlocks returns the digests of a view without memtables.
+func OfBlocks(ctx context.Context, v *view.View) ([]shard.Leaf, error) {
+	l := New(Options{View: v.Clone, Recovered: func(error) bool { return false }, Counted: prometheus.NewCounter(prometheus.CounterOpts{})})
+	return l.Digests(ctx, math.MinInt64, math.MaxInt64)
 }

@@ -61,6 +61,7 @@ func (v *View) samples(dst []chunk.Chunk, buf *[]byte, h *Series, mint, maxt int
 	defer rowsPool.Put(reused)
 	rows := *reused
 	defer func() { *reused = rows }()
+	rows = v.prefetch(rows, h, mint, maxt, need, w)
 	for _, p := range h.Parts {
 		if _, coarse := v.bounds[p.Block]; coarse {
 			continue
@@ -96,6 +97,22 @@ func (v *View) samples(dst []chunk.Chunk, buf *[]byte, h *Series, mint, maxt int
 		return v.samplesAfter(dst, from, v.samplesFrom(h))
 	}
 	return dst, nil
+}
+
+// prefetch begins all downloads for a series, so that they overlap. It reuses the memory of rows.
+func (v *View) prefetch(rows []block.Row, h *Series, mint, maxt int64, need chunk.Need, w *selection.Windows) []block.Row {
+	for _, p := range h.Parts {
+		if !p.Block.Stub() {
+			continue
+		}
+		rows, _ = v.rows(rows[:0], h, p, nil, mint, maxt, w) // the reader meets the same error
+		for _, r := range rows {
+			if need == nil || need(r.MinTime, r.MaxTime) {
+				p.Block.Prefetch(r)
+			}
+		}
+	}
+	return rows
 }
 
 // rows appends the rows of a part of a series. If w is not nil, a row may stand for several chunks

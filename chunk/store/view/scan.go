@@ -26,6 +26,10 @@ type scan struct {
 // inclusive). The selection closes the view. With [pace.WithOlder], series that report seldom come
 // with older chunks, too.
 func (v *View) Select(ctx context.Context, mint, maxt int64, ms []*labels.Matcher) (selection.Selection, error) {
+	if v.Expected != nil && mint < v.Expected.MaxTime {
+		v.Close()
+		return nil, v.Expected
+	}
 	v.coarsen(series.Resolution(ctx))
 	hits, err := v.Find(ctx, mint, maxt, ms)
 	older := pace.WantsOlder(ctx)

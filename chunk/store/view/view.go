@@ -23,6 +23,8 @@ type View struct {
 	Masks map[*block.Block]tombstone.Mask // what deletes hide; immutable
 	Seq   uint64                          // number of the latest delete in Masks
 
+	Expected *block.AwayError // stubs may be missing up to its MaxTime; nil means none
+
 	Policy *retention.Policy // as Store.policy
 	Cuts   retention.Cuts    // samples before these times have expired
 	shown  retention.Cuts    // Cuts, or earlier where buckets are not made yet
