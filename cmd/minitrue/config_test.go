@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func configFile(t *testing.T, text string) string {
+func configFile(t testing.TB, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "minitrue.yml")
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {

@@ -45,6 +45,7 @@ type flags struct {
 	webFlags
 	guardFlags
 	memoryFlags
+	archiveFlags
 
 	level         slog.Level
 	walInterval   time.Duration
@@ -96,6 +97,7 @@ func (f *flags) register(s *pflag.FlagSet) {
 	s.DurationVar(&f.Lookback, "query-lookback", 0, "how long a sample is current in PromQL (default: 2.5 times the usual pause of its series, from 5m to 25h)")
 	s.StringVar(&f.DeviceLabel, "device-label", "device_id", "label that names the device of a series")
 	s.BoolVar(&f.Demo, "demo", false, "also simulate a small house that publishes through the broker; it takes another port when 1883 is taken")
+	f.archiveFlags.register(s)
 	f.clusterFlags.register(s)
 	f.replicateFlags.register(s)
 	f.webFlags.register(s)
@@ -125,6 +127,8 @@ func (f *flags) settle(s *pflag.FlagSet) (err error) {
 		{"retention-5m", func() error { return f.addResolution(5*time.Minute, f.Retention5m) }},
 		{"retention-1h", func() error { return f.addResolution(time.Hour, f.Retention1h) }},
 		{"retention-size", func() error { f.retentionSize, err = size(f.RetentionSize); return err }},
+		{"bucket-after", f.settleBucketAfter},
+		{"bucket-cache", f.settleBucketCache},
 		{"memory", f.settleMemory},
 		{"memtable-size", f.settleMemtable},
 		{"max-series", func() error { return check(f.MaxSeries >= 0, "%d is less than 0", f.MaxSeries) }},

@@ -61,7 +61,7 @@ func TestNoDoorIsOpenSilently(t *testing.T) {
 
 // requestAs sends a request with a login in the form name:password. It returns the status and text
 // of the answer.
-func requestAs(t *testing.T, method, url, login, body string, headers ...string) (int, string) {
+func requestAs(t testing.TB, method, url, login, body string, headers ...string) (int, string) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
 	if err != nil {

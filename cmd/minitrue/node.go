@@ -41,11 +41,12 @@ func run(ctx context.Context, f *flags, log *slog.Logger) error {
 	}
 	closeFront := func() error { return errors.Join(front.Close(), <-served) }
 
-	s, err := openStore(f, log, reg)
+	old := f.archive(log, reg)
+	s, err := openStore(f, old, log, reg)
 	if err != nil {
 		return errors.Join(err, closeFront())
 	}
-	node, err := newCluster(f, s, log, reg)
+	node, err := newCluster(f, s, old, log, reg)
 	if err != nil {
 		return errors.Join(err, closeFront(), s.Close())
 	}

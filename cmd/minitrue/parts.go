@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -27,13 +28,14 @@ import (
 	"github.com/minitrue/minitrue/ingest/reading"
 	"github.com/minitrue/minitrue/promql/vector"
 	"github.com/minitrue/minitrue/remote/access"
+	"github.com/minitrue/minitrue/shard/archive"
 	"github.com/minitrue/minitrue/shard/gossip"
 	"github.com/minitrue/minitrue/shard/replicate"
 	"github.com/minitrue/minitrue/shard/write"
 )
 
 // openStore opens the store of this node, and converts the folder of an older release.
-func openStore(f *flags, log *slog.Logger, reg prometheus.Registerer) (*store.Store, error) {
+func openStore(f *flags, old *archive.Options, log *slog.Logger, reg prometheus.Registerer) (*store.Store, error) {
 	plan, err := upgrade.Look(f.DataDir)
 	if err != nil {
 		return nil, err
@@ -50,6 +52,7 @@ func openStore(f *flags, log *slog.Logger, reg prometheus.Registerer) (*store.St
 		RetentionSize: f.retentionSize,
 		Downsample:    f.downsample,
 		Rules:         f.keep,
+		Packs:         cmp.Or(old, &archive.Options{}).Packs,
 		MaxSeries:     f.MaxSeries,
 		SeriesBytes:   f.seriesMemory,
 		CacheBytes:    f.cacheMemory,
@@ -71,13 +74,14 @@ func openStore(f *flags, log *slog.Logger, reg prometheus.Registerer) (*store.St
 
 // newCluster makes this node's part in its cluster. A node that once had others stays with them,
 // whatever its flags are.
-func newCluster(f *flags, s *store.Store, log *slog.Logger, reg prometheus.Registerer) (*cluster.Node, error) {
+func newCluster(f *flags, s *store.Store, old *archive.Options, log *slog.Logger, reg prometheus.Registerer) (*cluster.Node, error) {
 	o := cluster.Options{
 		Gossip: gossip.Options{
 			Dir: f.DataDir, Name: f.NodeID, Seeds: f.Seeds, Secret: f.gossipSecret(), Zone: f.Zone, Weight: f.Weight,
 			Observer: f.Mode == "query", Replaces: f.Replaces, Replication: f.Replication, Consistency: f.Consistency,
 			Peer: net.JoinHostPort(f.Advertise, strconv.Itoa(f.PeerPort)), HTTP: net.JoinHostPort(f.Advertise, strconv.Itoa(f.Port)),
 		},
+		Archive:     old,
 		Downsamples: len(f.downsample) > 0, TLS: f.tls, HintBytes: f.hintSize, Memory: f.writeMemory, Limits: f.labelLimits(), DeviceLabel: f.DeviceLabel,
 		Evaluate: vector.AnswererOptions{MaxSamples: f.QueryMaxSamples, Concurrency: f.QueryConcurrency, Timeout: f.QueryTimeout},
 		Logger:   log, Registerer: reg,

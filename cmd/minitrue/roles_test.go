@@ -60,11 +60,11 @@ func muxes(t *testing.T, args ...string) []*http.ServeMux {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	s, err := openStore(f, log, reg)
+	s, err := openStore(f, nil, log, reg)
 	if err != nil {
 		t.Fatal(err)
 	}
-	node, err := newCluster(f, s, log, reg)
+	node, err := newCluster(f, s, nil, log, reg)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -82,8 +82,10 @@ func (g *graph) facts(f *flags, metrics prometheus.Gatherer) doctor.Facts {
 	}
 	families, _ := metrics.Gather() // after an error, it still returns the others
 	for _, family := range families {
-		if m := family.Metric[0]; m.Gauge != nil && len(m.Label) == 0 && math.Abs(m.Gauge.GetValue()) <= math.MaxFloat64 {
-			facts.Gauges[family.GetName()] = m.Gauge.GetValue()
+		for _, m := range family.Metric {
+			if m.Gauge != nil && math.Abs(m.Gauge.GetValue()) <= math.MaxFloat64 {
+				facts.Gauges[family.GetName()] += m.Gauge.GetValue()
+			}
 		}
 	}
 	return facts

@@ -87,6 +87,11 @@ func distinct(errs []error) []error {
 // each partition once, as it is at that moment. First it finds the partitions that differ, then
 // their windows, for some partitions at a time.
 func (r *Repairer) copyFrom(ctx context.Context, v *shard.View, m shard.Member, parts *shard.Set, count bool) error {
+	if r.o.Stubs != nil {
+		if err := r.o.Stubs(ctx, m, parts); err != nil {
+			return err
+		}
+	}
 	w := r.walk(v, m, noLimit)
 	w.copying = true
 	r.copies.Add(1)

@@ -98,6 +98,11 @@ func (r *Repairer) Delete(apply func() error) error {
 	return apply()
 }
 
+// Guard returns a function that makes a change, unless this node has applied a delete since now.
+func (r *Repairer) Guard() func(change func() error) error {
+	return (&walk{r: r, deletes: r.o.Deletes()}).guard
+}
+
 // runRounds compares with one peer after another, and with each peer every Interval.
 func (r *Repairer) runRounds(ctx context.Context) error {
 	for {

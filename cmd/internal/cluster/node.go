@@ -23,6 +23,7 @@ import (
 	"github.com/minitrue/minitrue/promql/vector"
 	"github.com/minitrue/minitrue/remote"
 	"github.com/minitrue/minitrue/shard"
+	"github.com/minitrue/minitrue/shard/archive"
 	"github.com/minitrue/minitrue/shard/gossip"
 	"github.com/minitrue/minitrue/shard/hint"
 	"github.com/minitrue/minitrue/shard/peer"
@@ -42,6 +43,7 @@ type Options struct {
 	Memory      *budget.Memory // for samples in flight
 	Limits      series.Limits
 	DeviceLabel string
+	Archive     *archive.Options       // nil means no bucket
 	Downsamples bool                   // the store keeps statistics of old data
 	Evaluate    vector.AnswererOptions // for evaluations that other nodes ask for; without Logger
 	Logger      *slog.Logger
@@ -65,6 +67,7 @@ type Node struct {
 	hints    *hint.Store
 	held     held
 	repair   *repair.Repairer
+	archiver *archive.Archiver // nil without a bucket
 	restored restored
 	ready    chan struct{} // see Ready
 }
@@ -80,6 +83,9 @@ func New(s *store.Store, o Options) (*Node, error) {
 	}
 	dir := o.Gossip.Dir
 	if err := n.restored.read(dir, n.Gossip.ClusterID() == ""); err != nil {
+		return nil, err
+	}
+	if err := n.openArchive(); err != nil {
 		return nil, err
 	}
 	if n.hints, err = hint.Open(filepath.Join(dir, "hints"), hint.Options{MaxBytes: o.HintBytes, Logger: o.Logger, Registerer: o.Registerer}); err != nil {
@@ -118,6 +124,7 @@ func (n *Node) connect() {
 		Sources:  n.held.sources,
 		Deletes:  n.Deleter.Digest,
 		Buckets:  n.copyBuckets,
+		Stubs:    n.takeStubs,
 		Oldest:   s.Oldest,
 		Gained:   n.Gossip.Copied,
 		Restored: n.copying, Recovered: n.recovered,
@@ -132,7 +139,10 @@ func (n *Node) connect() {
 	o.Evaluate.Logger = log
 	answerer := vector.NewAnswerer(s, o.Evaluate)
 	replica.NewHandlers(s, n.Gossip, replica.Options{DeviceLabel: o.DeviceLabel, Evaluate: answerer.Evaluate, Restored: n.restored.Load, Logger: log}).Register(n.Door)
-	n.Door.Handle(pathBuckets, http.HandlerFunc(n.sendBuckets))
+	n.Door.Handle(pathBuckets, aboutPartitions(n.sendBuckets))
+	if n.archiver != nil {
+		n.Door.HandleCurrent(pathStubs, aboutPartitions(n.sendStubs))
+	}
 	n.Deleter.Register(n.Door)
 	n.repair.Register(n.Door)
 	n.server = peerServer(n.Door, deadline.Default)
@@ -176,6 +186,9 @@ func (n *Node) Run(of context.Context) error {
 	g.Go(func() error { return n.Deleter.Run(ctx) })
 	g.Go(func() error { return n.repair.Run(ctx) })
 	g.Go(func() error { return n.catchUp(ctx) })
+	if n.archiver != nil {
+		g.Go(func() error { return n.runArchive(ctx) })
+	}
 	if n.listener != nil {
 		g.Go(n.serve)
 		g.Go(func() error {

@@ -34,11 +34,12 @@ type File struct {
 	Retention []Retention `yaml:"retention,omitempty"`
 	// Rule files in Prometheus's format. Relative patterns start in the folder of this file.
 	RuleFiles []string         `yaml:"rule_files,omitempty"`
-	Notify    []notify.Way     `yaml:"notify,omitempty"` // who hears of alerts
-	Alerts    []ready.Change   `yaml:"alerts,omitempty"` // changes to the alerts that need no rule file
-	Backup    *backup.Schedule `yaml:"backup,omitempty"` // backups that the node makes by itself
-	Table     *iceberg.Config  `yaml:"table,omitempty"`  // an Iceberg table of all samples
-	MQTT      MQTT             `yaml:"mqtt,omitempty"`   // the broker, and how messages are read
+	Notify    []notify.Way     `yaml:"notify,omitempty"`  // who hears of alerts
+	Alerts    []ready.Change   `yaml:"alerts,omitempty"`  // changes to the alerts that need no rule file
+	Backup    *backup.Schedule `yaml:"backup,omitempty"`  // backups that the node makes by itself
+	Table     *iceberg.Config  `yaml:"table,omitempty"`   // an Iceberg table of all samples
+	Archive   *Archive         `yaml:"archive,omitempty"` // a bucket for old samples
+	MQTT      MQTT             `yaml:"mqtt,omitempty"`    // the broker, and how messages are read
 }
 
 // Limits are the limits for clients. 0 means the default.
@@ -224,6 +225,11 @@ func (c File) check() error {
 			return fmt.Errorf("backup: %w", err)
 		}
 	}
+	if c.Archive != nil {
+		if err := c.Archive.Check(); err != nil {
+			return fmt.Errorf("archive: %w", err)
+		}
+	}
 	if c.Table != nil {
 		if err := c.Table.Check(); err != nil {
 			return fmt.Errorf("table: %w", err)
@@ -246,6 +252,9 @@ func (c File) String() string {
 	if c.Backup != nil {
 		c.Backup = new(*c.Backup)
 		c.Backup.Place = c.Backup.Hidden()
+	}
+	if c.Archive != nil {
+		c.Archive = &Archive{c.Archive.Hidden(), c.Archive.Every, c.Archive.KeepUnused}
 	}
 	if c.Table != nil {
 		c.Table = &iceberg.Config{Place: c.Table.Hidden(), Every: c.Table.Every}

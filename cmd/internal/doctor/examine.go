@@ -99,6 +99,9 @@ func (e *examination) machine(f Facts) {
 		e.problem(fmt.Sprintf("It has set %d damaged blocks aside.", f.Quarantine),
 			"The disk may be failing. Without a cluster, answers lack these samples.", "minitruectl verify --data-dir "+f.DataDir)
 	}
+	if f.Gauges["minitrue_archive_failing"] > 0 {
+		e.problem("It cannot use the bucket for old samples.", "Old queries may fail, and the disk fills. The log has the error.", "journalctl -u minitrue -g archive")
+	}
 	if f.Gauges["minitrue_table_failing"] > 0 {
 		e.problem("It cannot update the Iceberg table.", "The table lacks new days. The log has the error.", "journalctl -u minitrue -g table")
 	}

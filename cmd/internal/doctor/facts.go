@@ -44,7 +44,7 @@ type Facts struct {
 	LabelValues map[string]int     `json:"label_values"` // for the labels with most values
 	Observer    bool               `json:"observer"`     // it owns no data
 	Backup      *backup.Status     `json:"backup"`       // nil: it has no schedule
-	Gauges      map[string]float64 `json:"gauges"`       // those of /metrics without labels
+	Gauges      map[string]float64 `json:"gauges"`       // those of /metrics, added up by name
 }
 
 // Handler collects facts in a node.

@@ -69,14 +69,15 @@ func (m *Mirror) Run(ctx context.Context) error {
 	every := cmp.Or(time.Duration(m.config.Every), time.Hour)
 	// At its start, a node has not heard the others yet, and would think that it leads.
 	for pause := min(every, 10*time.Second); throttle.Sleep(ctx, pause) == nil; pause = every {
-		if m.failing.Set(0); !m.cluster.Leads() {
+		if !m.cluster.Leads() {
+			m.failing.Set(0)
 			continue
 		}
 		b, err := m.config.Open()
 		if err == nil {
 			err = errors.Join(m.update(ctx, b), b.Close())
 		}
-		if err != nil && ctx.Err() == nil {
+		if m.failing.Set(0); err != nil && ctx.Err() == nil {
 			m.failing.Set(1)
 			m.cluster.Logger.Error("cannot update the table; it stays readable, and the node tries again", "table", m.config.URI(), "err", err)
 		}
@@ -133,10 +134,9 @@ func (m *Mirror) compare(ctx context.Context, t *table, from, to int64, differs 
 // makes the day differ again.
 func (m *Mirror) writeDay(ctx context.Context, t *table, day int64, digest series.Digest) error {
 	w := dayWriter{Cluster: m.cluster, table: t, day: day, digest: digest}
-	if !digest.IsZero() {
-		if err := w.write(ctx); err != nil {
-			return err
-		}
+	// A day may seem empty because a node has not read its bucket yet. The read fails then.
+	if err := w.write(ctx); err != nil {
+		return err
 	}
 	t.replace(day, w.files)
 	m.cluster.Logger.Info("wrote a day to the table", "day", date(day), "files", len(w.files), "native_histograms_left_out", w.histograms)
