@@ -58,13 +58,13 @@ func checkChange(t *testing.T, name string, r *Ring) {
 			}
 		}
 		for i, n := range r.Nodes() {
-			is, will := slices.Contains(owners, uint8(i)), slices.Contains(next, uint8(i))
+			is, will := slices.Contains(owners, uint16(i)), slices.Contains(next, uint16(i))
 			switch {
 			case n.Observer && (is || will), n.State == Joining && is,
 				n.State == Joining && will && !slices.Contains(r.Coming(), i), n.State == Leaving && will:
 				t.Fatalf("%s: partition %d goes from %v to %v, and node %d is %v", name, p, owners, next, i, n.State)
 			}
-			if is != owned[i].Has(p) || slices.Contains(writers, uint8(i)) != written[i].Has(p) {
+			if is != owned[i].Has(p) || slices.Contains(writers, uint16(i)) != written[i].Has(p) {
 				t.Fatalf("%s: the sets of node %d and the owners of partition %d differ", name, i, p)
 			}
 		}
@@ -124,8 +124,8 @@ func TestReplacementTakesExactlyThePlace(t *testing.T) {
 	old, heir := r.Index(nodes[2].ID), r.Index(nodes[5].ID)
 	for p := range uint16(Partitions) {
 		want := slices.Clone(r.Owners(p))
-		if i := slices.Index(want, uint8(old)); i >= 0 {
-			want[i] = uint8(heir)
+		if i := slices.Index(want, uint16(old)); i >= 0 {
+			want[i] = uint16(heir)
 		}
 		if !slices.Equal(r.Next(p), want) {
 			t.Fatalf("partition %d goes from %v to %v", p, r.Owners(p), r.Next(p))

@@ -18,7 +18,7 @@ const (
 // point is a position of a node on the ring (a virtual node).
 type point struct {
 	at   uint64
-	node uint8
+	node uint16
 }
 
 // points returns the points of all nodes that can own data, in ring order.
@@ -30,7 +30,7 @@ func (r *Ring) points() []point {
 		}
 		name := append([]byte(cmp.Or(n.Place, n.ID)), '/')
 		for k := range max(1, int(math.Round(virtual*cmp.Or(n.Weight, 1)))) {
-			points = append(points, point{xxh3.Hash(strconv.AppendInt(name, int64(k), 10)), uint8(i)})
+			points = append(points, point{xxh3.Hash(strconv.AppendInt(name, int64(k), 10)), uint16(i)})
 		}
 	}
 	slices.SortFunc(points, func(a, b point) int {
@@ -47,7 +47,7 @@ func (r *Ring) points() []point {
 // closely after one of these places, first one in each zone. With a single place, the random gaps
 // between points would give nodes up to 8 % more or less than their share. Several places even that
 // out (Appleton and O'Reilly, Multi-probe consistent hashing, 2015).
-func (r *Ring) place(owners *[Partitions][]uint8, all []point, replication int, in func(i int) bool) {
+func (r *Ring) place(owners *[Partitions][]uint16, all []point, replication int, in func(i int) bool) {
 	w := walker{zones: make([]int, len(r.nodes))}
 	names := map[string]int{}
 	members := 0
@@ -70,7 +70,7 @@ func (r *Ring) place(owners *[Partitions][]uint8, all []point, replication int, 
 	w.index(points)
 	want := min(replication, members)
 	w.want, w.wantZones = want, min(want, len(names))
-	room := make([]uint8, Partitions*want)
+	room := make([]uint16, Partitions*want)
 	for p := range owners {
 		owners[p] = w.collect(room[p*want:p*want:(p+1)*want], p)
 	}
@@ -84,7 +84,7 @@ type walker struct {
 	shift           int
 	zones           []int // zone of each node
 	want, wantZones int
-	skipped         []uint8
+	skipped         []uint16
 
 	// odd spreads the kth places of all partitions evenly over the ring, in an order of its own for
 	// each k. So every arc gets its share.
@@ -118,7 +118,7 @@ func (w *walker) after(place uint64) int {
 
 // collect appends the owners of a partition: first the nearest nodes of different zones, then the
 // nearest of the rest.
-func (w *walker) collect(out []uint8, partition int) []uint8 {
+func (w *walker) collect(out []uint16, partition int) []uint16 {
 	if w.want == 0 {
 		return out
 	}
@@ -148,7 +148,7 @@ func (w *walker) collect(out []uint8, partition int) []uint8 {
 		}
 		switch {
 		case slices.Contains(out, n) || slices.Contains(w.skipped, n):
-		case len(out) < w.wantZones && slices.ContainsFunc(out, func(o uint8) bool { return w.zones[o] == w.zones[n] }):
+		case len(out) < w.wantZones && slices.ContainsFunc(out, func(o uint16) bool { return w.zones[o] == w.zones[n] }):
 			w.skipped = append(w.skipped, n)
 		default:
 			out = append(out, n)

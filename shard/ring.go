@@ -75,16 +75,16 @@ type Ring struct {
 	resize      Resize
 	resizing    bool
 	epoch       uint64
-	change      int                 // index of the node that joins or leaves; −1: none
-	going       []int               // see Going
-	coming      []int               // see Coming
-	current     [Partitions][]uint8 // owners as indexes of nodes, the nearest first
-	next        [Partitions][]uint8 // shares the slices of current when nothing changes
-	writers     [Partitions][]uint8 // current owners, then the next ones that are new
+	change      int                  // index of the node that joins or leaves; −1: none
+	going       []int                // see Going
+	coming      []int                // see Coming
+	current     [Partitions][]uint16 // owners as indexes of nodes, the nearest first
+	next        [Partitions][]uint16 // shares the slices of current when nothing changes
+	writers     [Partitions][]uint16 // current owners, then the next ones that are new
 }
 
 // MaxNodes is the largest number of nodes in a cluster.
-const MaxNodes = 256
+const MaxNodes = 1024
 
 // NewRing returns the ring of these nodes. Every partition has as many owners as replication says,
 // or fewer if there are fewer nodes. Nodes that wait for another node's change have no data yet.
@@ -148,7 +148,7 @@ func (r *Ring) placeAll() {
 	}
 }
 
-func union(a, b []uint8) []uint8 {
+func union(a, b []uint16) []uint16 {
 	out := slices.Clone(a)
 	for _, i := range b {
 		if !slices.Contains(out, i) {
@@ -202,13 +202,13 @@ func (r *Ring) Resizing() int {
 func (r *Ring) Changing() bool { return r.change >= 0 || r.resizing }
 
 // Owners returns the indexes of the nodes that own a partition. Do not change the slice.
-func (r *Ring) Owners(partition uint16) []uint8 { return r.current[partition] }
+func (r *Ring) Owners(partition uint16) []uint16 { return r.current[partition] }
 
 // Next returns the nodes that will own a partition after the current change.
-func (r *Ring) Next(partition uint16) []uint8 { return r.next[partition] }
+func (r *Ring) Next(partition uint16) []uint16 { return r.next[partition] }
 
 // Writers returns the nodes that receive writes to a partition: its current and its next owners.
-func (r *Ring) Writers(partition uint16) []uint8 { return r.writers[partition] }
+func (r *Ring) Writers(partition uint16) []uint16 { return r.writers[partition] }
 
 // Owned returns the partitions that a node owns.
 func (r *Ring) Owned(node int) *Set { return r.of(&r.current, node) }
@@ -216,10 +216,10 @@ func (r *Ring) Owned(node int) *Set { return r.of(&r.current, node) }
 // Written returns the partitions for which a node receives writes.
 func (r *Ring) Written(node int) *Set { return r.of(&r.writers, node) }
 
-func (r *Ring) of(owners *[Partitions][]uint8, node int) *Set {
+func (r *Ring) of(owners *[Partitions][]uint16, node int) *Set {
 	s := &Set{}
 	for p := range owners {
-		if slices.Contains(owners[p], uint8(node)) {
+		if slices.Contains(owners[p], uint16(node)) {
 			s.Add(uint16(p))
 		}
 	}
@@ -234,7 +234,7 @@ func (r *Ring) Copying(node int) *Set {
 	s := &Set{}
 	for p := range r.next {
 		now, next := r.current[p], r.next[p]
-		if slices.Contains(next, uint8(node)) && (len(next) < len(now) || !slices.Contains(now, uint8(node))) {
+		if slices.Contains(next, uint16(node)) && (len(next) < len(now) || !slices.Contains(now, uint16(node))) {
 			s.Add(uint16(p))
 		}
 	}

@@ -32,7 +32,7 @@ func ringOf(t testing.TB, nodes []Node, replication int) *Ring {
 }
 
 // ids returns the IDs of owners, to compare rings with different indexes.
-func ids(r *Ring, owners []uint8) []string {
+func ids(r *Ring, owners []uint16) []string {
 	out := make([]string, len(owners))
 	for i, o := range owners {
 		out[i] = r.Nodes()[o].ID
@@ -188,7 +188,7 @@ func checkOwners(t *testing.T, r *Ring, p uint16, want, wantZones int) {
 	slices.Sort(nodes)
 	for i, o := range owners {
 		zone := r.Nodes()[o].Zone
-		if !slices.ContainsFunc(owners[:i], func(o uint8) bool { return r.Nodes()[o].Zone == zone }) {
+		if !slices.ContainsFunc(owners[:i], func(o uint16) bool { return r.Nodes()[o].Zone == zone }) {
 			zones++
 		}
 	}
@@ -254,7 +254,9 @@ func TestGolden(t *testing.T) {
 		}, 3)
 		var b []byte
 		for p := range uint16(Partitions) {
-			b = slices.Concat(b, r.Owners(p), []byte{255}, r.Next(p), []byte{254}, r.Writers(p), []byte{253})
+			for _, n := range slices.Concat(r.Owners(p), []uint16{255}, r.Next(p), []uint16{254}, r.Writers(p), []uint16{253}) {
+				b = append(b, byte(n))
+			}
 		}
 		if got := xxh3.Hash(b); got != row.placement || r.Epoch() != row.epoch {
 			t.Errorf("third %v, fourth %v: the placement is %#x, want %#x; the epoch is %#x, want %#x",

@@ -32,6 +32,6 @@ func (v *View) Alone() bool { return len(v.Members) == 1 && v.Self == 0 }
 // that leaves accepts only its own ring. With another one, the next owners may not get the write,
 // and this node may have handed its data over already.
 func (v *View) Accepts(epoch uint64, partition uint16) bool {
-	return v.Self >= 0 && slices.Contains(v.Ring.Writers(partition), uint8(v.Self)) &&
+	return v.Self >= 0 && slices.Contains(v.Ring.Writers(partition), uint16(v.Self)) &&
 		(epoch == v.Ring.Epoch() || v.Ring.Nodes()[v.Self].State != Leaving)
 }

@@ -32,6 +32,8 @@ type MergeOptions struct {
 	Share   float64                                           // share of one core; 0 means 1
 	Pack    *pack.Writer                                      // takes the samples, so that the new block is a stub; nil means none
 
+	Generation uint64 // the least generation of the new block
+
 	limiter throttle.Limiter // clock of the pauses, for tests
 }
 
@@ -57,7 +59,7 @@ func Merge(ctx context.Context, blocks []*block.Block, root string, o MergeOptio
 		return block.Meta{}, fmt.Errorf("merge blocks: %w", err)
 	}
 	m.emit = m.merged
-	origin := block.Origin{Level: o.Level, Seq: math.MaxUint64, Resolution: blocks[0].Meta().Resolution}
+	origin := block.Origin{Level: o.Level, Generation: o.Generation, Seq: math.MaxUint64, Resolution: blocks[0].Meta().Resolution}
 	if origin.Resolution > 0 {
 		m.emit, m.resolution = m.joined, origin.Resolution
 	}

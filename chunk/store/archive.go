@@ -97,7 +97,7 @@ func (s *Store) Swap(ctx context.Context, v *view.View, stubs compact.Stubs) err
 }
 
 // Attach adds the samples of stubs to the store. Deletes after number seq apply to them. It makes
-// the change within guard, like [Store.ReceiveBuckets].
+// the change within guard, like [Store.Receive].
 func (s *Store) Attach(ctx context.Context, stubs compact.Stubs, seq uint64, guard func(change func() error) error) error {
 	s.compactMu.Lock()
 	defer s.compactMu.Unlock()

@@ -151,7 +151,7 @@ func (w *world) open(i int) {
 }
 
 func (w *world) owns(i, device int) bool {
-	return slices.Contains(w.ring.Owners(shard.Partition(labelsOf(device), "device_id")), uint8(i))
+	return slices.Contains(w.ring.Owners(shard.Partition(labelsOf(device), "device_id")), uint16(i))
 }
 
 // write adds random samples.

@@ -144,7 +144,7 @@ func TestFanCoversAllPartitions(t *testing.T) {
 			for _, one := range got {
 				if one.Parts.Has(p) {
 					nodes[one.Node] = true
-					if !slices.Contains(r.view.Ring.Owners(p), uint8(one.Node)) {
+					if !slices.Contains(r.view.Ring.Owners(p), uint16(one.Node)) {
 						t.Fatalf("partition %d is answered by node %d, which does not own it", p, one.Node)
 					}
 				}

@@ -62,12 +62,15 @@ type Round struct {
 	nodes *Nodes
 	view  *shard.View
 
-	failed [shard.MaxNodes]atomic.Pointer[error] // by node; these are not asked again
-	trust  [shard.MaxNodes]atomic.Int32          // by node: trustUnknown to avoided
+	failed []atomic.Pointer[error] // by node; these are not asked again
+	trust  []atomic.Int32          // by node: trustUnknown to avoided
 }
 
 // NewRound returns a round with a view.
-func (ns *Nodes) NewRound(v *shard.View) *Round { return &Round{nodes: ns, view: v} }
+func (ns *Nodes) NewRound(v *shard.View) *Round {
+	n := len(v.Members)
+	return &Round{nodes: ns, view: v, failed: make([]atomic.Pointer[error], n), trust: make([]atomic.Int32, n)}
+}
 
 // Fail notes that a node has failed.
 func (r *Round) Fail(node int, err error) { r.failed[node].Store(&err) }

@@ -45,7 +45,7 @@ func TestADeadNodeDoesNotHoldUpAChange(t *testing.T) {
 			agree(t, a, b)
 			v := a.View()
 			for p := range uint16(shard.Partitions) {
-				if next := v.Ring.Next(p); !slices.Equal(next, []uint8{uint8(v.Self)}) {
+				if next := v.Ring.Next(p); !slices.Equal(next, []uint16{uint16(v.Self)}) {
 					t.Fatalf("partition %d goes to %v, and the only one that stays is %d", p, next, v.Self)
 				}
 			}

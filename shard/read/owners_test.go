@@ -14,13 +14,13 @@ import (
 )
 
 // unowned returns a series, a node that does not own it, and its owners.
-func (c *readCluster) unowned(t *testing.T) (ls labels.Labels, self int, owners []uint8) {
+func (c *readCluster) unowned(t *testing.T) (ls labels.Labels, self int, owners []uint16) {
 	t.Helper()
 	for d := range 1000 {
 		ls = labels.FromStrings("__name__", "m", "device_id", fmt.Sprint("d", d))
 		owners = c.ring.Owners(shard.Partition(ls, "device_id"))
 		for i := range c.nodes {
-			if !slices.Contains(owners, uint8(i)) {
+			if !slices.Contains(owners, uint16(i)) {
 				return ls, i, owners
 			}
 		}

@@ -34,12 +34,12 @@ func TestOneDeviceIsAskedOfItsOwners(t *testing.T) {
 		for i, n := range c.nodes {
 			more := n.asked.Load() - before[i]
 			asked += more
-			if more > 0 && !slices.Contains(owners, uint8(i)) {
+			if more > 0 && !slices.Contains(owners, uint16(i)) {
 				t.Errorf("d%d: node %d was asked, the owners are %v", d, i, owners)
 			}
 		}
 		want := int64(2)
-		if slices.Contains(owners, uint8(self)) {
+		if slices.Contains(owners, uint16(self)) {
 			want = 1
 		}
 		if asked != want {

@@ -157,8 +157,9 @@ func (r *Repairer) gain(ctx context.Context, v *shard.View) error {
 // with the old ring.
 func (r *Repairer) awaitRing(ctx context.Context, v *shard.View) error {
 	c := &r.change
+	early := c.known == 0 || r.now() < c.known+r.o.Grace.Milliseconds() // all are asked again at the end
 	for i, m := range v.Members {
-		if i == v.Self || !m.Up {
+		if i == v.Self || !m.Up || c.heard[m.ID] && early {
 			continue
 		}
 		a, err := r.ping(ctx, v, m)
@@ -166,7 +167,7 @@ func (r *Repairer) awaitRing(ctx context.Context, v *shard.View) error {
 			return fmt.Errorf("%w: %w", errRingUnknown, err)
 		}
 		if a.Epoch != v.Ring.Epoch() {
-			c.known, c.heard = 0, nil
+			delete(c.heard, m.ID)
 			return fmt.Errorf("%w: node %s does not know it yet", errRingUnknown, m.Name)
 		}
 		if !c.heard[m.ID] {
@@ -180,7 +181,7 @@ func (r *Repairer) awaitRing(ctx context.Context, v *shard.View) error {
 	if c.known == 0 {
 		c.known = now
 	}
-	if left := c.known + r.o.Grace.Milliseconds() - now; left > 0 {
+	if early || now < c.known+r.o.Grace.Milliseconds() {
 		return fmt.Errorf("writes by the old ring may still be under way")
 	}
 	return nil

@@ -102,6 +102,12 @@ func (r *Repairer) copyFrom(ctx context.Context, v *shard.View, m shard.Member, 
 	}
 	differ := narrow(parts, 0, differing(ours.Hot, peers.Hot))
 	r.addProgress(parts.Len()-differ.Len(), count)
+	if differ.Len() > 0 && r.o.Blocks != nil {
+		if err := r.o.Blocks(ctx, m, differ, w.guard); err != nil {
+			return err
+		}
+		r.forget()
+	}
 	for _, slab := range slabs(differ) {
 		if err := w.repair(ctx, slab, mint, noLimit); err != nil {
 			return err

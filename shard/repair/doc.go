@@ -41,6 +41,7 @@
 // acknowledged write is found. The replicas need not be equal at the end, because the node also
 // receives every new write. A node that is killed in the middle starts to compare again and loses
 // nothing. The change is finished when all nodes that gain partitions have copied them.
+// Before a walk, the node takes whole blocks of the times that it mostly lacks.
 // Downsampled data has no digests. Each pass copies all of it, after the samples.
 //
 // A node that has lost partitions asks their owners to fetch from it what they lack. It drops its

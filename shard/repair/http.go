@@ -15,6 +15,7 @@ import (
 // Poster sends requests to peers. It returns an error for any answer that is not 2xx.
 type Poster interface {
 	Post(ctx context.Context, m shard.Member, path string, body []byte, header http.Header) (*http.Response, error)
+	Write(ctx context.Context, m shard.Member, path string, body []byte, header http.Header) ([]byte, error)
 }
 
 // Mux registers handlers for requests from peers.
@@ -62,20 +63,27 @@ func NewClient(p Poster, r prometheus.Registerer) *Client {
 func (c *Client) Ask(ctx context.Context, m shard.Member, q Question) (*Answer, error) {
 	body := q.AppendTo(nil)
 	c.bytes.WithLabelValues("sent").Add(float64(len(body)))
-	resp, err := c.post.Post(ctx, m, path(q.Kind), body, nil)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1))
+	b, err := c.exchange(ctx, m, q.Kind, body)
 	c.bytes.WithLabelValues("received").Add(float64(len(b)))
 	if err != nil {
-		return nil, fmt.Errorf("read the answer: %w", err)
+		return nil, err
 	}
 	if len(b) > maxAnswer {
 		return nil, fmt.Errorf("the answer has more than %d bytes", maxAnswer)
 	}
 	return AnswerFromBytes(b, q)
+}
+
+func (c *Client) exchange(ctx context.Context, m shard.Member, k Kind, body []byte) ([]byte, error) {
+	if k == Copied { // all nodes get it, so it reuses the connections for writes
+		return c.post.Write(ctx, m, pathCopied, body, nil)
+	}
+	resp, err := c.post.Post(ctx, m, path(k), body, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	return io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1))
 }
 
 // Register adds the handlers through which peers ask this node. They answer peers with any ring.

@@ -87,6 +87,9 @@ type Options struct {
 	// Buckets copies the downsampled data of partitions from a peer. It makes each change within
 	// guard. nil means that there is no such data.
 	Buckets func(ctx context.Context, m shard.Member, parts *shard.Set, guard func(change func() error) error) error
+	// Blocks copies old samples of partitions from a peer in whole blocks, like Buckets. A walk
+	// fetches the rest. nil means that it fetches all.
+	Blocks func(ctx context.Context, m shard.Member, parts *shard.Set, guard func(change func() error) error) error
 	// Stubs takes over the samples of partitions that a peer has in a bucket, so that they need no
 	// copy. nil means that there is no bucket.
 	Stubs func(ctx context.Context, m shard.Member, parts *shard.Set) error

@@ -97,7 +97,7 @@ func (r *Repairer) wanted(v *shard.View, id string) *shard.Set {
 
 // offerTo offers partitions to the nodes that heirs returns for each. held is, for each partition,
 // how many of these nodes have copied it in full.
-func (r *Repairer) offerTo(ctx context.Context, v *shard.View, parts *shard.Set, heirs func(uint16) []uint8) (held [shard.Partitions]int, err error) {
+func (r *Repairer) offerTo(ctx context.Context, v *shard.View, parts *shard.Set, heirs func(uint16) []uint16) (held [shard.Partitions]int, err error) {
 	var errs []error
 	for i, m := range v.Members {
 		want := &shard.Set{}

@@ -625,7 +625,7 @@ func (w *world) deliver(now func(send) bool) {
 			x.acks[s.to] = true
 			return true
 		})
-		quorum := func(list []uint8) bool {
+		quorum := func(list []uint16) bool {
 			acks := 0
 			for _, i := range list {
 				if x.acks[x.ring.Nodes()[i].ID] {
@@ -773,7 +773,7 @@ func (w *world) faults() (out []string) {
 		for _, n := range w.nodes {
 			i, d := ring.Index(n.id), n.store.digestOf(e.partition)
 			switch {
-			case i >= 0 && slices.Contains(owners, uint8(i)):
+			case i >= 0 && slices.Contains(owners, uint16(i)):
 				if d != first.store.digestOf(e.partition) {
 					fault("%s and %s have different digests of partition %d", first.id, n.id, e.partition)
 				}

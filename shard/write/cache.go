@@ -222,7 +222,7 @@ func (l *sender) learn(b *body, a *writeAnswer, err error) {
 	}
 	n, from := rs.ring.Index(l.id), 0
 	for _, run := range b.labelled.runs {
-		if j := slices.Index(run.route.writers, uint8(n)); n >= 0 && j >= 0 {
+		if j := slices.Index(run.route.writers, uint16(n)); n >= 0 && j >= 0 {
 			rs.cache.learn(b.labelled.ids[from:run.end], run.route, j)
 		}
 		from = run.end

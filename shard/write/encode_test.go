@@ -83,7 +83,7 @@ func TestEncodeRoundTrip(t *testing.T) {
 			}
 			mine := &series.Batch{Samples: b.Samples, Histograms: b.Histograms, Exemplars: b.Exemplars, Metadata: b.Metadata}
 			for _, e := range b.Series {
-				if !slices.Contains(rs.ring.Writers(shard.PartitionOfKey(e.Key, "device_id")), uint8(node)) {
+				if !slices.Contains(rs.ring.Writers(shard.PartitionOfKey(e.Key, "device_id")), uint16(node)) {
 					e.Count = 0
 					mine.Histograms = slices.DeleteFunc(slices.Clone(mine.Histograms), func(h series.Histogram) bool { return h.Series == len(mine.Series) })
 					mine.Exemplars = slices.DeleteFunc(slices.Clone(mine.Exemplars), func(x series.Exemplar) bool { return x.Series == len(mine.Series) })

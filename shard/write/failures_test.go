@@ -162,7 +162,7 @@ func (x *trial) stored(t *testing.T, i int) {
 	t.Helper()
 	v := x.w.nodes[0].View()
 	p := shard.PartitionOfKey([]byte(x.keys[i]), "device_id")
-	for _, list := range [][]uint8{v.Ring.Owners(p), v.Ring.Next(p)} {
+	for _, list := range [][]uint16{v.Ring.Owners(p), v.Ring.Next(p)} {
 		have := 0
 		for _, n := range list {
 			if x.w.nodes[n].memory.has(x.keys[i], x.want[i]) {

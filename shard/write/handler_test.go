@@ -203,11 +203,11 @@ func TestConsistency(t *testing.T) {
 }
 
 func TestNodes(t *testing.T) {
-	a, b := newNodeSet([]uint8{0, 63, 64, 255}), newNodeSet([]uint8{64, 200, 255})
+	a, b := newNodeSet([]uint16{0, 63, 64, 255}), newNodeSet([]uint16{64, 200, 255})
 	if a.common(&b) != 2 || a.common(&a) != 4 || !a.has(63) || a.has(62) {
 		t.Errorf("common %d, %d", a.common(&b), a.common(&a))
 	}
-	if m := a.minus(&b); m != newNodeSet([]uint8{0, 63}) {
+	if m := a.minus(&b); m != newNodeSet([]uint16{0, 63}) {
 		t.Errorf("minus %v", m)
 	}
 	var _ [shard.MaxNodes / 64]uint64 = a

@@ -10,7 +10,7 @@ import (
 // nodeSet is a set of nodes by their index in a ring.
 type nodeSet [shard.MaxNodes / 64]uint64
 
-func newNodeSet(list []uint8) (s nodeSet) {
+func newNodeSet(list []uint16) (s nodeSet) {
 	for _, n := range list {
 		s.add(int(n))
 	}
@@ -41,8 +41,8 @@ func (s *nodeSet) minus(o *nodeSet) nodeSet {
 // route lists the nodes that get the writes of some partitions.
 type route struct {
 	owners, next nodeSet
-	writers      []uint8 // owners and next owners, sorted
-	index        uint16  // in routes.all
+	writers      []uint16 // owners and next owners, sorted
+	index        uint16   // in routes.all
 }
 
 // routes are the routes of one ring.

@@ -29,7 +29,7 @@ type trial struct {
 func (x *trial) expect(i int) (unavailable, rejected bool) {
 	v := x.w.nodes[0].View()
 	p := shard.PartitionOfKey([]byte(x.keys[i]), "device_id")
-	for _, list := range [][]uint8{v.Ring.Owners(p), v.Ring.Next(p)} {
+	for _, list := range [][]uint16{v.Ring.Owners(p), v.Ring.Next(p)} {
 		failed, refused := 0, 0
 		for _, n := range list {
 			switch {

@@ -52,5 +52,5 @@ func (n *Node) copyBuckets(ctx context.Context, m shard.Member, parts *shard.Set
 		return err
 	}
 	defer resp.Body.Close()
-	return n.store.ReceiveBuckets(ctx, resp.Body, guard)
+	return n.store.Receive(ctx, resp.Body, guard)
 }

@@ -124,6 +124,7 @@ func (n *Node) connect() {
 		Sources:  n.held.sources,
 		Deletes:  n.Deleter.Digest,
 		Buckets:  n.copyBuckets,
+		Blocks:   n.copyBlocks,
 		Stubs:    n.takeStubs,
 		Oldest:   s.Oldest,
 		Gained:   n.Gossip.Copied,
@@ -139,6 +140,7 @@ func (n *Node) connect() {
 	o.Evaluate.Logger = log
 	answerer := vector.NewAnswerer(s, o.Evaluate)
 	replica.NewHandlers(s, n.Gossip, replica.Options{DeviceLabel: o.DeviceLabel, Evaluate: answerer.Evaluate, Restored: n.restored.Load, Logger: log}).Register(n.Door)
+	n.Door.Handle(pathBlocks, http.HandlerFunc(n.sendBlocks))
 	n.Door.Handle(pathBuckets, aboutPartitions(n.sendBuckets))
 	if n.archiver != nil {
 		n.Door.HandleCurrent(pathStubs, aboutPartitions(n.sendStubs))

@@ -93,7 +93,7 @@ func (t *testbed) askStranger(ctx context.Context, s workload.Shape, sensors []i
 	self := ring.Index(st.Self)
 	var foreign []int
 	for _, i := range sensors {
-		if owners := ring.Owners(shard.Partition(workload.Labels(i), "device_id")); !slices.Contains(owners, uint8(self)) {
+		if owners := ring.Owners(shard.Partition(workload.Labels(i), "device_id")); !slices.Contains(owners, uint16(self)) {
 			foreign = append(foreign, i)
 		}
 	}
