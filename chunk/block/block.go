@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"sync/atomic"
 
+	"github.com/minitrue/minitrue/chunk/block/days"
 	"github.com/minitrue/minitrue/chunk/block/index"
 	"github.com/minitrue/minitrue/chunk/block/parquet"
 	"github.com/minitrue/minitrue/chunk/disk"
@@ -34,6 +35,7 @@ type Block struct {
 	rows   *columns
 	series *columns
 	index  *index.Index
+	days   days.File
 	ids    []slot   // ids of series, idsEvery in each slot
 	maps   [][]byte // mapped files
 
@@ -102,6 +104,8 @@ func (b *Block) open() (err error) {
 	if err := b.openIndex(); err != nil {
 		return err
 	}
+	data, _ := b.mapped(DaysFile) // most blocks have none
+	b.days = days.File{Data: data, Block: b.meta.ULID, Start: b.meta.MinTime, Zstd: b.cache.zstd}
 	b.ids = make([]slot, (b.index.Series+idsEvery-1)/idsEvery)
 	b.forget()
 	return nil

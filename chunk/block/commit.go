@@ -44,6 +44,12 @@ func (w *Writer) commit() (err error) {
 	if files[IndexFile], err = w.indexOut.Finish(); err != nil {
 		return err
 	}
+	if w.days != nil {
+		w.days.Finish()
+		if _, err := w.daysOut.Finish(); err != nil {
+			return err
+		}
+	}
 	b, err := encodeMeta(w.meta)
 	if err != nil {
 		return err
@@ -87,6 +93,7 @@ func (w *Writer) Abort() error {
 		w.series.Out.Abandon()
 	}
 	w.indexOut.Abandon()
+	w.daysOut.Abandon()
 	if !w.mine {
 		return nil
 	}

@@ -7,9 +7,10 @@
 //	  chunks.parquet   one row for each chunk, sorted by series and time
 //	  index            finds series by labels, and rows by series (package index)
 //	  digests          digests by window and partition; may be missing
+//	  days             statistics by day of fast sensors; may be missing (package days)
 //
-// The Parquet files are the data, and any Parquet reader understands them. The index and the
-// digests are derived. If the index is missing or damaged, it is made again.
+// The Parquet files are the data, and any Parquet reader understands them. The other files
+// are derived. If the index is missing or damaged, it is made again.
 //
 // # How a read finds its bytes
 //

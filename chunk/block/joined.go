@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/minitrue/minitrue/chunk"
+	"github.com/minitrue/minitrue/chunk/block/days"
 )
 
 // columnsOf returns the columns that have some statistics. 0 means all of them.
@@ -32,7 +33,13 @@ func (b *Block) Joined(dst []Row, ord uint32, mint, maxt int64, only chunk.Field
 	if err := b.Err(); err != nil || to-from <= fewRows {
 		return b.Chunks(dst, ord, mint, maxt)
 	}
-	from, err := b.since(from, to, mint)
+	next, done := b.days.Walk(ord, mint, maxt, until, func(r *days.Run) {
+		dst = append(dst, Row{Num: from + r.From, Stats: r.Stats, Encoding: chunk.Dense})
+	})
+	if done {
+		return dst, nil
+	}
+	from, err := b.since(min(from+next, to), to, mint)
 	want := columnsOf(only)
 	for from < to && err == nil {
 		var g group

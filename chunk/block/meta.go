@@ -25,6 +25,7 @@ const (
 	SeriesFile = "series.parquet"
 	ChunksFile = "chunks.parquet"
 	IndexFile  = "index"
+	DaysFile   = "days" // derived, and may be missing
 )
 
 // Meta describes a block. Readers ignore unknown fields. If a reader must know a new feature, its

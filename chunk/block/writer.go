@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/minitrue/minitrue/chunk"
+	"github.com/minitrue/minitrue/chunk/block/days"
 	"github.com/minitrue/minitrue/chunk/block/file"
 	"github.com/minitrue/minitrue/chunk/block/index"
 	"github.com/minitrue/minitrue/chunk/disk"
@@ -45,6 +46,8 @@ type Writer struct {
 	series   *seriesWriter
 	index    *index.Writer
 	indexOut *file.Output
+	days     *days.Writer // nil until a series needs it
+	daysOut  *file.Output
 	prev     []uint32 // pairs of the last series
 	cur      []uint32
 	err      error // the first error
@@ -169,6 +172,22 @@ func (w *Writer) append(s Series, chunks []chunk.Chunk) error {
 		return err
 	}
 	w.prev, w.cur = w.cur, w.prev
+	return w.addDays(ord, chunks)
+}
+
+func (w *Writer) addDays(ord uint32, chunks []chunk.Chunk) error {
+	if !days.Worth(chunks) {
+		return nil
+	}
+	if w.days == nil {
+		f, err := w.fs.Create(filepath.Join(w.tmp, DaysFile))
+		if err != nil {
+			return err
+		}
+		w.daysOut = file.New(f)
+		w.days = &days.Writer{Out: w.daysOut, Block: w.meta.ULID, Compress: w.rows.Compressor.Pack}
+	}
+	w.days.Add(ord, chunks)
 	return nil
 }
 

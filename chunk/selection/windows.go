@@ -38,6 +38,14 @@ func (w *Windows) at(t int64) int {
 		}
 		return 0
 	}
+	// Most windows have about the same length, so a guess is usually right.
+	n := len(w.Starts) - 1
+	i := int(float64(t-w.Starts[0]) / float64(w.Starts[n]-w.Starts[0]) * float64(n))
+	for _, i := range [...]int{i, i + 1} {
+		if 0 <= i && i < n && w.Starts[i] <= t && t < w.Starts[i+1] {
+			return i
+		}
+	}
 	return sort.Search(len(w.Starts), func(i int) bool { return w.Starts[i] > t }) - 1
 }
 

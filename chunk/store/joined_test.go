@@ -1,9 +1,12 @@
 package store
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -12,8 +15,10 @@ import (
 	"github.com/prometheus/prometheus/model/value"
 
 	"github.com/minitrue/minitrue/chunk"
+	"github.com/minitrue/minitrue/chunk/block"
 	"github.com/minitrue/minitrue/chunk/selection"
 	"github.com/minitrue/minitrue/chunk/series"
+	"github.com/minitrue/minitrue/chunk/store/retention"
 )
 
 // Blocks join the statistics of chunks for a reader of windows. The result is that of reading each
@@ -138,4 +143,50 @@ func visible(s *chunk.Stats, only chunk.Fields) string {
 		}
 	}
 	return out
+}
+
+// The same holds for local days of 23 to 25 hours, with the file days. It also holds when retention
+// or a delete hides the start of a block, and when that file is damaged.
+func TestJoinedDaysHaveTheSameStatistics(t *testing.T) {
+	const start, days, hour = 950 * 512 * day / 24, 8, day / 24
+	rng, dir, ctx := rand.New(rand.NewPCG(1, 2)), t.TempDir(), t.Context()
+	all := labels.MustNewMatcher(labels.MatchEqual, "__name__", "s")
+	s := open(t, dir, Options{})
+	defer func() { _ = s.Close() }()
+	var samples []series.Sample
+	for at := start; at < start+days*day; at += 2500 + rng.Int64N(1000) {
+		samples = append(samples, series.Sample{T: at, V: float64(rng.IntN(1000)) / 4})
+	}
+	for _, change := range []func() error{
+		func() error { return errors.Join(s.Append(ctx, one("s", samples...)), s.Flush(ctx), s.CompactAll(ctx)) },
+		func() error { _, err := s.Delete(ctx, start+5*day+99, start+5*day+hour, all); return err },
+		func() error { _, err := s.Delete(ctx, math.MinInt64, start+day+99_000, all); return err },
+		func() error {
+			s.Retain([]retention.Rule{{Matchers: []*labels.Matcher{all}, Keep: []time.Duration{5 * 24 * time.Hour}}})
+			return nil
+		},
+		func() error {
+			file := filepath.Join(s.blockDir(s.Blocks()[0].ULID), block.DaysFile)
+			b, err := os.ReadFile(file)
+			for i := 0; i < len(b); i += rng.IntN(2000) {
+				b[i]++
+			}
+			err = errors.Join(err, s.Close(), os.WriteFile(file, b, 0o600))
+			s = open(t, dir, Options{})
+			return err
+		},
+	} {
+		if err := change(); err != nil {
+			t.Fatal(err)
+		}
+		for range 100 {
+			w := selection.Windows{End: start + (rng.Int64N(100)-30)*hour}
+			for range 1 + rng.IntN(days) {
+				w.Starts = append(w.Starts, w.End)
+				w.End += []int64{day, day, day, day - hour, day + hour, 2 * day, day + rng.Int64N(2)*hour/4}[rng.IntN(7)]
+			}
+			w.End--
+			compareJoined(t, s, w, all)
+		}
+	}
 }

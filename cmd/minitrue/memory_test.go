@@ -49,7 +49,7 @@ func importLines(t testing.TB, n *node, lines string) (code int, answer string) 
 // Queries that want more memory than there is are refused or ended. Others are answered meanwhile.
 func TestMemoryOfQueries(t *testing.T) {
 	t.Parallel()
-	n := startNode(t, "--memory=256MB")
+	n := startNode(t, "--memory=256MB", "--query-timeout=15m") // with the race detector, the queue takes minutes
 	now := time.Now().Unix()
 	var lines strings.Builder
 	for i := range 300 {

@@ -23,6 +23,8 @@ type request struct {
 	starts   []int64        // of the intervals, in ms
 	file     string         // format of the answer: csv or parquet; "" means JSON
 	limit    int            // points of a page; 0 means none was given
+
+	openings [][]byte // see opening
 }
 
 // pageSize returns how many points an answer has.

@@ -20,12 +20,22 @@ func (q *request) appendRows(b []byte, g *group.Group) []byte {
 			b = append(b, ',')
 		}
 		first = false
-		b = appendTime(append(b, `{"start_time":`...), q.starts[i])
-		b = appendTime(append(b, `,"end_time":`...), q.end(i))
-		b = q.appendResult(append(b, `,"result":`...), &r, previous)
+		b = q.appendResult(append(b, q.opening(i)...), &r, previous)
 		b = append(appendCount(b, r.Stats), '}')
 	}
 	return append(b, ']')
+}
+
+// opening returns the text of row i before its result. All groups share it.
+func (q *request) opening(i int) []byte {
+	if q.openings == nil {
+		q.openings = make([][]byte, len(q.starts))
+	}
+	if q.openings[i] == nil {
+		b := appendTime(append(make([]byte, 0, 64), `{"start_time":`...), q.starts[i])
+		q.openings[i] = append(appendTime(append(b, `,"end_time":`...), q.end(i)), `,"result":`...)
+	}
+	return q.openings[i]
 }
 
 // end returns the end of an interval in ms. The interval does not include it.

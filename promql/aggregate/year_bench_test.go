@@ -76,43 +76,38 @@ func dense(b *testing.B, samples []series.Sample) chunk.Chunk {
 	return out[0]
 }
 
-// BenchmarkYear asks for each day of a year. Each question is the first one of a process. Ten
-// sensors report every second. A hundred report every minute, but have as many chunks each.
+// BenchmarkYear asks for each day of a year of 100 sensors that report every second. Each question
+// is the first one of a store. The blocks take 2 GB.
 func BenchmarkYear(b *testing.B) {
 	from := time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli()
-	to := from + 365*benchDay
+	to, dir := from+365*benchDay, b.TempDir()
 	o := aggregate.Options{Now: func() time.Time { return time.UnixMilli(to) }}
-	for _, r := range []struct {
-		sensors int
-		step    int64
-	}{{100, 60_000}, {10, 1000}} {
-		dir := b.TempDir()
-		merged(b, dir, r.sensors, from, to, r.step)
-		for _, fields := range []string{
-			`"operation":"avg","timezone":"UTC"`,
-			`"operation":"avg","timezone":"Europe/Berlin"`,
-			`"operation":"avg","timezone":"Europe/Berlin","group_by":["*"]`,
-			`"operation":["avg","min","max"],"timezone":"Europe/Berlin"`,
-			`"operation":"increase","timezone":"Europe/Berlin"`,
-		} {
-			b.Run(fmt.Sprint(r.sensors, " ", fields), func(b *testing.B) {
-				body := fmt.Sprintf(`{"metric_name":"power","interval":"1d","start_time":%d,%s}`, from/1000, fields)
-				for b.Loop() {
-					b.StopTimer()
-					s, err := store.Open(dir, store.Options{Now: o.Now})
-					if err != nil {
-						b.Fatal(err)
-					}
-					h := aggregate.NewHandler(s, o)
-					b.StartTimer()
-					if w := post(h, body); w.Code != 200 {
-						b.Fatal(w.Body)
-					}
-					b.StopTimer()
-					_ = s.Close()
-					b.StartTimer()
+	merged(b, dir, 100, from, to, 1000)
+	for _, fields := range []string{
+		`"operation":"avg","timezone":"UTC"`,
+		`"operation":"avg","timezone":"Europe/Berlin"`,
+		`"operation":"avg","timezone":"Europe/Berlin","group_by":["*"]`,
+		`"operation":["avg","min","max"],"timezone":"Europe/Berlin"`,
+		`"operation":"increase","timezone":"Europe/Berlin"`,
+		`"operation":"avg","timezone":"Asia/Kolkata"`,
+	} {
+		b.Run(fields, func(b *testing.B) {
+			body := fmt.Sprintf(`{"metric_name":"power","interval":"1d","start_time":%d,%s}`, from/1000, fields)
+			for b.Loop() {
+				b.StopTimer()
+				s, err := store.Open(dir, store.Options{Now: o.Now})
+				if err != nil {
+					b.Fatal(err)
 				}
-			})
-		}
+				h := aggregate.NewHandler(s, o)
+				b.StartTimer()
+				if w := post(h, body); w.Code != 200 {
+					b.Fatal(w.Body)
+				}
+				b.StopTimer()
+				_ = s.Close()
+				b.StartTimer()
+			}
+		})
 	}
 }

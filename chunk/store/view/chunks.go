@@ -133,7 +133,7 @@ func (v *View) rows(dst []block.Row, h *Series, p Part, gone []chunk.Interval, m
 func untouched(gone []chunk.Interval, t, end int64) int64 {
 	for _, i := range gone {
 		if i.Min <= end && i.Max >= t {
-			end = i.Min - 1
+			end = max(i.Min, math.MinInt64+1) - 1
 		}
 	}
 	return end
