@@ -48,12 +48,12 @@ func isolated(t *testing.T, env ...string) (dir string) {
 
 // campus returns nodes in rooms 10.0.0.0/16, 10.1.0.0/16 and so on. Each has a network namespace.
 // That of the test routes between them.
-func campus(t *testing.T, exe string, rooms int) (nodes []*node) {
+func campus(t *testing.T, exe string, size, rooms int) (nodes []*node) {
 	if err := os.WriteFile("/proc/sys/net/ipv4/ip_forward", []byte("1"), 0); err != nil {
 		t.Fatal(err)
 	}
 	key := configFile(t, strings.Repeat("k", 32))
-	for i := range *manyNodes {
+	for i := range size {
 		name, subnet := fmt.Sprint("n", i), fmt.Sprintf("10.%d.%d", i%rooms, i)
 		for _, command := range []string{"netns add N", "link add N up type veth peer eth netns N", "address add S.1/24 dev N",
 			"-n N address add S.2/24 dev eth", "-n N link set eth up", "-n N link set lo up", "-n N route add default via S.1"} {
@@ -70,8 +70,9 @@ func campus(t *testing.T, exe string, rooms int) (nodes []*node) {
 	return nodes
 }
 
-// Many nodes start at once. One dies, a room dies, a room is cut off, and all restart. The cluster
-// takes a write in each state, and loses none. With -v, the test tells how long each step took.
+// Many nodes start at once. One dies, a room dies, a room is cut off, and all restart.
+// Then more nodes join, and a dead one is removed. The cluster takes a write in each state, and
+// loses none. With -v, the test tells how long each step took.
 func TestManyNodes(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
@@ -81,7 +82,8 @@ func TestManyNodes(t *testing.T) {
 		return
 	}
 	rooms := max(5, *manyNodes/10)
-	nodes, writes := campus(t, exe, rooms), 0
+	all := campus(t, exe, *manyNodes+max(1, *manyNodes/10), rooms)
+	nodes, writes := all[:*manyNodes], 0
 	var room []*node
 	for i := 1; i < len(nodes); i += rooms {
 		room = append(room, nodes[i])
@@ -90,7 +92,7 @@ func TestManyNodes(t *testing.T) {
 		began := time.Now()
 		change()
 		untilUp(t, nodes, len(nodes)-down)
-		t.Logf("%s: %.0f s", what, time.Since(began).Seconds())
+		t.Logf("%s: %.1f s", what, time.Since(began).Seconds())
 		writes++
 		writeAndCount(t, nodes[0], nodes[2], writes)
 	}
@@ -117,6 +119,20 @@ func TestManyNodes(t *testing.T) {
 	step("the room is cut off", len(room), rule("add"))
 	step("the room is back", 0, rule("delete"))
 	step("all restart", 0, each(nodes, (*node).Kill, (*node).launch))
+	nodes = all
+	step("a tenth more join", 0, each(all[*manyNodes:], (*node).launch))
+	step("one dies for ever", 1, each(room[:1], (*node).Kill))
+	step("it is removed", 1, func() { untilRemoved(t, nodes[0], "n1", len(nodes)-1) })
+}
+
+// untilRemoved removes a dead node, and waits until the others have its data.
+func untilRemoved(t *testing.T, by *node, name string, left int) {
+	postCluster(t, by, "remove", name)
+	proc.Until(t, name+" is gone", func() error {
+		time.Sleep(500 * time.Millisecond)
+		ring, err := by.cluster("")
+		return errors.Join(err, check(len(ring.Nodes) == left, "there are %d nodes", len(ring.Nodes)))
+	})
 }
 
 // untilUp waits until the first node has so many active nodes that are up. It asks seldom, because

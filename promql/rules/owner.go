@@ -1,9 +1,11 @@
 package rules
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"sync"
@@ -28,6 +30,9 @@ const (
 
 	patience  = 2 * time.Second // with another node; after that, this node runs the group, too
 	maxAnswer = 64 << 20        // bytes of an answer of another node
+
+	fewNodes   = 12 // so many may all ask each other
+	mostMisses = 4  // checks that wait for the first node of a group; it may lack the file
 )
 
 // Register adds the paths for other nodes.
@@ -60,9 +65,11 @@ type others struct {
 	self  string                     // id of this node
 	nodes []shard.Member             // that are up, with this one
 	runs  map[string]map[string]bool // keys of groups, by id of the node; see keys
+
+	later map[string]bool // keys of groups that stay as they are: their first node is about to run them
 }
 
-// survey asks all other nodes which groups they run. A node that does not answer runs none.
+// survey asks the other nodes which groups they run. A node that does not answer runs none.
 func (r *Runner) survey(ctx context.Context, groups map[string]Group) others {
 	o := others{runs: map[string]map[string]bool{}}
 	if r.o.Members == nil || len(groups) == 0 {
@@ -73,8 +80,47 @@ func (r *Runner) survey(ctx context.Context, groups map[string]Group) others {
 		o.self = v.Members[v.Self].ID
 	}
 	o.nodes = slices.DeleteFunc(slices.Clone(v.Members), func(m shard.Member) bool { return !m.Up && m.ID != o.self })
+	if len(v.Members) <= fewNodes || !r.surveyFirsts(ctx, &o, groups) {
+		r.askRuns(ctx, &o, o.nodes)
+	}
+	return o
+}
+
+// surveyFirsts asks only the first node of each group, so that the cost does not grow with the
+// cluster. It reports whether that is enough. Nodes that join begin no group.
+func (r *Runner) surveyFirsts(ctx context.Context, o *others, groups map[string]Group) (enough bool) {
+	nodes := slices.DeleteFunc(slices.Clone(o.nodes), func(m shard.Member) bool { return m.State == shard.Joining || m.Observer })
+	member := slices.ContainsFunc(nodes, func(m shard.Member) bool { return m.ID == o.self })
+	firsts, asked := map[string]string{}, map[string]shard.Member{}
+	o.later = map[string]bool{}
+	for _, g := range groups {
+		if key := g.key(); !member {
+			o.later[key] = true
+		} else {
+			m := slices.MaxFunc(nodes, func(a, b shard.Member) int { return cmp.Compare(rank(key, a.ID), rank(key, b.ID)) })
+			firsts[key], asked[m.ID] = m.ID, m
+		}
+	}
+	r.askRuns(ctx, o, slices.Collect(maps.Values(asked)))
+	own, misses := r.keys(), map[string]int{}
+	enough = true
+	for key, first := range firsts {
+		if _, runs := o.runs[first][key]; first == o.self {
+			enough = enough && own[key] // until then, another node may run it too
+		} else if !runs {
+			misses[key] = r.misses[key] + 1
+			o.later[key] = misses[key] <= mostMisses
+			enough = enough && o.later[key]
+		}
+	}
+	r.misses = misses
+	return enough
+}
+
+// askRuns asks some nodes which groups they run.
+func (r *Runner) askRuns(ctx context.Context, o *others, nodes []shard.Member) {
 	var mu sync.Mutex // guards o.runs
-	r.askAll(ctx, o.nodes, o.self, pathRunning, func(m shard.Member, body []byte) error {
+	r.askAll(ctx, nodes, o.self, pathRunning, func(m shard.Member, body []byte) error {
 		var runs map[string]bool
 		err := json.Unmarshal(body, &runs)
 		mu.Lock()
@@ -82,7 +128,6 @@ func (r *Runner) survey(ctx context.Context, groups map[string]Group) others {
 		o.runs[m.ID] = runs
 		return err
 	})
-	return o
 }
 
 // askAll asks nodes except this one, all at once. take gets their answers, from several goroutines.

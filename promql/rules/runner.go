@@ -46,7 +46,8 @@ type Options struct {
 type Runner struct {
 	o       Options
 	metrics *prom.Metrics
-	changed chan struct{} // has a value when Set has new groups
+	changed chan struct{}  // has a value when Set has new groups
+	misses  map[string]int // by key: checks in a row without the first node; used by Run only
 
 	mu      sync.Mutex       // guards the fields below
 	groups  map[string]Group // by id
@@ -123,6 +124,7 @@ func (r *Runner) settle(ctx context.Context) {
 	for id, g := range groups {
 		t := running[id]
 		switch mine := others.mine(g, t != nil && t.restored.Load()); {
+		case others.later[g.key()]:
 		case mine && t == nil:
 			r.start(ctx, g, version, len(others.nodes) > 1)
 		case mine:

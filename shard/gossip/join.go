@@ -68,7 +68,8 @@ func (c *Membership) rejoin(ctx context.Context) {
 
 // missing returns the addresses, with an IP, at which a node should be and no member is.
 func (c *Membership) missing() []string {
-	here := map[string]bool{c.addr(): true}
+	here := make(map[string]bool, c.members.count())
+	here[c.addr()] = true
 	if *c.cluster.Load() != "" { // without a cluster, ask all nodes again: they may have one by now
 		for _, m := range c.others() {
 			here[m.addr] = true

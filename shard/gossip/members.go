@@ -83,7 +83,7 @@ func (s *members) set(n *memberlist.Node, alive bool) {
 func (s *members) list(has func(m member) bool) []member {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var out []member
+	out := make([]member, 0, len(s.alive))
 	for _, m := range s.alive {
 		if has(m) {
 			out = append(out, m)
@@ -93,7 +93,11 @@ func (s *members) list(has func(m member) bool) []member {
 }
 
 // count returns the number of members.
-func (s *members) count() int { return len(s.list(func(member) bool { return true })) }
+func (s *members) count() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.alive)
+}
 
 // others returns all members except this node and its earlier runs.
 func (c *Membership) others() []member {

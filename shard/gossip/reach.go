@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"context"
+	"math/rand/v2"
 
 	"github.com/minitrue/minitrue/shard"
 )
@@ -15,7 +16,8 @@ func (c *Membership) reachesMember(ctx context.Context) bool {
 	if known {
 		return true
 	}
-	for _, m := range members {
+	for _, i := range rand.Perm(len(members)) { // many new nodes must not all ask the same one
+		m := members[i]
 		asking, cancel := context.WithTimeout(ctx, c.o.Timeout)
 		err := c.o.Reach(asking, m)
 		cancel()

@@ -17,10 +17,11 @@ type node struct {
 	alive  chan struct{} // has one token when the node has shown that it is there
 	taking sync.Mutex    // held while a batch of the node is delivered; before the relay's mutex
 
-	run    uint64 // names this memory of the node, to the node
-	theirs uint64 // names the node's memory of this one; 0: they have not met
-	up     bool   // it is there, as far as this node knows
-	signs  int    // how often it has asked something of this node
+	pause  time.Duration // before the first request; never changes
+	run    uint64        // names this memory of the node, to the node
+	theirs uint64        // names the node's memory of this one; 0: they have not met
+	up     bool          // it is there, as far as this node knows
+	signs  int           // how often it has asked something of this node
 
 	// What goes to the node.
 	news    map[string]bool // filters that somebody here subscribes to, or nobody more
@@ -102,6 +103,7 @@ func (r *Relay) Run(ctx context.Context) error {
 			r.mu.Unlock()
 			work.Go(func() {
 				defer cancel()
+				r.awaitGreeting(mine, n)
 				r.serve(mine, n)
 			})
 		}
@@ -126,6 +128,7 @@ func (r *Relay) update(v *shard.View) (fresh []*node) {
 		n := r.nodes[m.ID]
 		if n == nil {
 			n = &node{up: true, wake: make(chan struct{}, 1), alive: make(chan struct{}, 1), run: rand.Uint64() | 1, news: map[string]bool{}, missed: map[string]bool{}, filters: map[string]bool{}}
+			n.pause = greetingPause(v, m)
 			r.nodes[m.ID] = n
 			fresh = append(fresh, n)
 		} else if m.Up && !n.member.Up || m.Peer != n.member.Peer {
@@ -228,9 +231,11 @@ func (r *Relay) send(ctx context.Context, n *node, b *batch) {
 		r.mu.Lock()
 		to, signs := n.member, n.signs
 		r.mu.Unlock()
+		done := r.turn(ctx, b)
 		asking, cancel := context.WithTimeout(ctx, r.o.Timeout)
 		answer, err := r.peers.Write(asking, to, path, body, nil)
 		cancel()
+		done()
 		if err == nil {
 			err = r.answered(n, b, answer)
 		}
@@ -285,15 +290,4 @@ func (r *Relay) failed(n *node, signs int, err error) {
 func (r *Relay) tell() {
 	close(r.news)
 	r.news = make(chan struct{})
-}
-
-// meet notes which memory of this node the other has. A new one is empty, so it gets all filters
-// and all retained messages. The caller holds mu.
-func (n *node) meet(run uint64) {
-	if n.theirs == run {
-		return
-	}
-	n.theirs, n.last, n.told = run, 0, 0
-	n.all, n.replay, n.topics = true, true, nil
-	signal(n.wake)
 }

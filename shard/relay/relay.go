@@ -79,6 +79,8 @@ type Relay struct {
 	wanted  atomic.Bool        // another node has subscribers
 	index   *mochi.TopicsIndex // filters by node; this one is "" and has its shared ones
 
+	greeting chan struct{} // has a token for each greeting under way
+
 	mu      sync.Mutex                 // guards what follows and all nodes; before locks of the broker
 	nodes   map[string]*node           // by id
 	own     map[string]map[string]bool // the clients here, by filter
@@ -91,7 +93,7 @@ type Relay struct {
 func New(b Broker, members Members, peers Writer, o Options) *Relay {
 	r := &Relay{
 		broker: b, members: members, peers: peers, o: o.withDefaults(), index: mochi.NewTopicsIndex(),
-		nodes: map[string]*node{}, own: map[string]map[string]bool{}, news: make(chan struct{}),
+		nodes: map[string]*node{}, own: map[string]map[string]bool{}, news: make(chan struct{}), greeting: make(chan struct{}, greetings),
 	}
 	r.m = newMetrics(o.Registerer, r.waiting)
 	return r

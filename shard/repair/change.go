@@ -109,9 +109,6 @@ func (r *Repairer) done() bool {
 	return r.change.gained
 }
 
-// errRingUnknown means that some node may not know the ring yet.
-var errRingUnknown = errors.New("not all nodes know the new ring yet")
-
 // gain copies the partitions that this node gains, in two passes.
 //
 // The first pass copies each partition from one owner. It starts when all nodes know the ring. A
@@ -127,7 +124,7 @@ func (r *Repairer) gain(ctx context.Context, v *shard.View) error {
 	}
 	parts := r.places.get(v.Ring, copying, v.Self)
 	if parts.Len() > 0 {
-		waits := r.awaitRing(ctx, v)
+		waits := r.awaitTurn(ctx, v, parts)
 		if !r.change.bulk {
 			if errors.Is(waits, errRingUnknown) {
 				return waits
@@ -136,7 +133,7 @@ func (r *Repairer) gain(ctx context.Context, v *shard.View) error {
 				return err
 			}
 			r.change.bulk = true
-			waits = r.awaitRing(ctx, v)
+			waits = r.awaitTurn(ctx, v, parts)
 		}
 		if waits != nil {
 			return waits
@@ -149,41 +146,6 @@ func (r *Repairer) gain(ctx context.Context, v *shard.View) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.change.gained, r.change.progress.Complete = true, true
-	return nil
-}
-
-// awaitRing fails until every node that is up has known the ring for as long as a write can take.
-// The time starts again when a node answers for the first time, because that node may have started
-// with the old ring.
-func (r *Repairer) awaitRing(ctx context.Context, v *shard.View) error {
-	c := &r.change
-	early := c.known == 0 || r.now() < c.known+r.o.Grace.Milliseconds() // all are asked again at the end
-	for i, m := range v.Members {
-		if i == v.Self || !m.Up || c.heard[m.ID] && early {
-			continue
-		}
-		a, err := r.ping(ctx, v, m)
-		if err != nil {
-			return fmt.Errorf("%w: %w", errRingUnknown, err)
-		}
-		if a.Epoch != v.Ring.Epoch() {
-			delete(c.heard, m.ID)
-			return fmt.Errorf("%w: node %s does not know it yet", errRingUnknown, m.Name)
-		}
-		if !c.heard[m.ID] {
-			if c.heard == nil {
-				c.heard = map[string]bool{}
-			}
-			c.heard[m.ID], c.known = true, 0
-		}
-	}
-	now := r.now()
-	if c.known == 0 {
-		c.known = now
-	}
-	if early || now < c.known+r.o.Grace.Milliseconds() {
-		return fmt.Errorf("writes by the old ring may still be under way")
-	}
 	return nil
 }
 

@@ -35,6 +35,7 @@ type Repairer struct {
 	step    chan struct{} // signals that a change of the ring may go on
 	copies  atomic.Int32  // number of copies from peers that are under way
 
+	few    int // the most nodes that may all ask each other
 	raised raised
 
 	rounds sync.Mutex // held during Round
@@ -57,7 +58,7 @@ type Repairer struct {
 func New(store Store, members Membership, peers Exchange, fetch Fetcher, o Options) *Repairer {
 	o = o.withDefaults()
 	r := &Repairer{
-		store: store, members: members, peers: peers, fetch: fetch, o: o,
+		store: store, members: members, peers: peers, fetch: fetch, o: o, few: peersAnInterval,
 		limit:  limiter{rate: o.Rate},
 		wait:   throttle.Sleep,
 		reads:  make(chan struct{}, maxReads),

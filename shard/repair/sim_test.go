@@ -206,6 +206,9 @@ func (n *node) boot() {
 			return nil
 		},
 	})
+	if len(n.w.all)%2 == 0 {
+		n.rep.few = 0 // as in a large cluster
+	}
 	n.rep.wait = func(context.Context, time.Duration) error { return nil }
 	n.store.fail = func() error {
 		if !n.up {
