@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
@@ -15,9 +16,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/minitrue/minitrue/chunk/series"
 	"github.com/minitrue/minitrue/chunk/store"
 	"github.com/minitrue/minitrue/cmd/internal/fixture"
 	"github.com/minitrue/minitrue/cmd/internal/proc"
+	"github.com/minitrue/minitrue/cmd/internal/workload"
 )
 
 // loaded returns a stopped node with merged blocks, and the seconds of CPU that they took.
@@ -34,6 +37,27 @@ func loaded(b *testing.B, start time.Time, series, samples int) (*node, float64)
 	cpu, _ := n.metric("process_cpu_seconds_total")
 	n.Stop(b)
 	return n, cpu
+}
+
+// withYear returns a stopped node with a year in merged blocks.
+func withYear(b *testing.B, start time.Time, count int) *node {
+	n, shape := newNode(b), workload.Shape{Start: start.UnixMilli(), Interval: 60_000, Values: workload.Walk}
+	s, err := store.Open(n.data, store.Options{MemtableBytes: 1 << 30})
+	for i := 0; i < count && err == nil; i++ {
+		walker := shape.Walker(i)
+		batch := series.Batch{Series: []series.Entry{{Key: series.AppendKey(nil, workload.Labels(i)), Count: 365 * 1440}}}
+		for step := range 365 * 1440 {
+			batch.Samples = append(batch.Samples, series.Sample{T: shape.Time(step), V: walker.Next()})
+		}
+		err = s.Append(b.Context(), &batch)
+	}
+	if err == nil {
+		err = errors.Join(s.Flush(b.Context()), s.CompactAll(b.Context()), s.Close())
+	}
+	if err != nil {
+		b.Fatal(err)
+	}
+	return n
 }
 
 // moved returns a stopped copy of a node with so many samples in MinIO, and the seconds of CPU that
@@ -86,7 +110,7 @@ func BenchmarkArchiveDay(b *testing.B) {
 func BenchmarkArchiveYear(b *testing.B) {
 	end := time.Now().Truncate(time.Hour)
 	start := end.Add(-365 * 24 * time.Hour)
-	near, _ := loaded(b, start, 200, 365*1440)
+	near := withYear(b, start, 200)
 	far, _ := moved(b, near, 200*int((store.PeriodOf(end.Add(-30*24*time.Hour).UnixMilli()).Min-start.UnixMilli())/60_000))
 	for _, q := range []struct{ name, path, query string }{
 		{"sum of the year", "query", `sum(sum_over_time(temperature[364d]))`},

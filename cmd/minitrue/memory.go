@@ -39,7 +39,7 @@ const leastMemory = 64 << 20
 const leastHeap = 72 << 20
 
 func (f *memoryFlags) register(s *pflag.FlagSet) {
-	s.StringVar(&f.Memory, "memory", "", "how much memory the node may use, such as 2GB (default: half of what the machine has, or the container's limit allows)")
+	s.StringVar(&f.Memory, "memory", "", "how much memory the node may use, such as 2GB (default: half of what the machine has, or the container's limit allows; 75MB on a machine with 512MB)")
 }
 
 func (f *memoryFlags) settleMemory() (err error) {
@@ -68,6 +68,9 @@ func available() int64 {
 	machine, err := memlimit.FromSystem()
 	if err != nil {
 		machine = 2 << 30 // no system that Go runs on today
+	}
+	if machine < 600<<20 {
+		machine = 150 << 20 // a small Raspberry Pi needs the rest for its other programs
 	}
 	if group, err := memlimit.FromCgroup(); err == nil {
 		machine = min(machine, group)

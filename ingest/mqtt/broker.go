@@ -161,9 +161,13 @@ func (b *Broker) Run(ctx context.Context) (err error) {
 	return b.server.Close()
 }
 
-// accept takes connections until the listener is closed.
+// accept takes connections until the listener is closed. It pauses after every few. A flood of
+// them then waits in the system's queue, and not in front of the sensors that are connected.
 func (b *Broker) accept(ln net.Listener) {
-	for {
+	for n := 1; ; n++ {
+		if n%4 == 0 {
+			time.Sleep(time.Millisecond)
+		}
 		nc, err := ln.Accept()
 		if errors.Is(err, net.ErrClosed) {
 			return

@@ -19,8 +19,8 @@ const (
 	connectCost   = 400 * time.Microsecond
 	subscribeCost = 200 * time.Microsecond
 	deliveryCost  = 40 * time.Microsecond
-	writeCost     = 4 * time.Nanosecond  // for each byte that is delivered
-	readCost      = 50 * time.Nanosecond // for each byte of a large packet
+	writeCost     = 10 * time.Nanosecond  // for each byte that is delivered
+	readCost      = 200 * time.Nanosecond // for each byte of a large packet; sessions keep it in their file
 )
 
 // share is a connection's part in the quota and the slots.

@@ -33,6 +33,7 @@ const (
 
 	fewNodes   = 12 // so many may all ask each other
 	mostMisses = 4  // checks that wait for the first node of a group; it may lack the file
+	deputies   = 2  // nodes that stand in for a first node that is up and does not answer
 )
 
 // Register adds the paths for other nodes.
@@ -67,6 +68,7 @@ type others struct {
 	runs  map[string]map[string]bool // keys of groups, by id of the node; see keys
 
 	later map[string]bool // keys of groups that stay as they are: their first node is about to run them
+	left  map[string]bool // keys of groups that this node leaves to the deputies
 }
 
 // survey asks the other nodes which groups they run. A node that does not answer runs none.
@@ -92,7 +94,7 @@ func (r *Runner) surveyFirsts(ctx context.Context, o *others, groups map[string]
 	nodes := slices.DeleteFunc(slices.Clone(o.nodes), func(m shard.Member) bool { return m.State == shard.Joining || m.Observer })
 	member := slices.ContainsFunc(nodes, func(m shard.Member) bool { return m.ID == o.self })
 	firsts, asked := map[string]string{}, map[string]shard.Member{}
-	o.later = map[string]bool{}
+	o.later, o.left = map[string]bool{}, map[string]bool{}
 	for _, g := range groups {
 		if key := g.key(); !member {
 			o.later[key] = true
@@ -105,9 +107,12 @@ func (r *Runner) surveyFirsts(ctx context.Context, o *others, groups map[string]
 	own, misses := r.keys(), map[string]int{}
 	enough = true
 	for key, first := range firsts {
-		if _, runs := o.runs[first][key]; first == o.self {
+		switch _, runs := o.runs[first][key]; {
+		case first == o.self:
 			enough = enough && own[key] // until then, another node may run it too
-		} else if !runs {
+		case o.runs[first] == nil && before(nodes, key, o.self) > deputies:
+			o.left[key] = true // if all stood in for a busy node, they would make it busier
+		case !runs:
 			misses[key] = r.misses[key] + 1
 			o.later[key] = misses[key] <= mostMisses
 			enough = enough && o.later[key]
@@ -168,7 +173,7 @@ func (o others) mine(g Group, restored bool) bool {
 			return false
 		}
 	}
-	return true
+	return !o.left[key]
 }
 
 // run reports whether another node runs a group.
@@ -179,6 +184,16 @@ func (o others) run(g Group) bool {
 		}
 	}
 	return false
+}
+
+// before counts the nodes that come before one in the order of a group.
+func before(nodes []shard.Member, key, id string) (n int) {
+	for _, m := range nodes {
+		if rank(key, m.ID) > rank(key, id) {
+			n++
+		}
+	}
+	return n
 }
 
 // rank orders the nodes for a group, highest first. Each group has another order, so the groups

@@ -3,7 +3,6 @@ package relay
 import (
 	"context"
 	"math/rand/v2"
-	"sync"
 	"time"
 
 	"github.com/minitrue/minitrue/shard"
@@ -16,10 +15,10 @@ const (
 	greetings = 2 // under way at a time
 )
 
-// greetingPause spreads the greetings of nodes that join over 3 s for each member. A node that has
-// only restarted must not wait: the others think that it still knows their filters.
+// greetingPause spreads the greetings of nodes that join or are down, over 3 s for each member. A
+// node that has only restarted must not wait: the others think that it still knows their filters.
 func greetingPause(v *shard.View, m shard.Member) time.Duration {
-	if len(v.Members) <= fewNodes || m.State != shard.Joining && v.Self >= 0 && v.Members[v.Self].State != shard.Joining {
+	if len(v.Members) <= fewNodes || m.Up && m.State != shard.Joining && v.Self >= 0 && v.Members[v.Self].State != shard.Joining {
 		return 0
 	}
 	return rand.N(time.Duration(len(v.Members)) * 3 * time.Second)
@@ -36,19 +35,19 @@ func (r *Relay) awaitGreeting(ctx context.Context, n *node) {
 	select {
 	case <-ctx.Done():
 	case <-n.wake:
+	case <-n.alive:
 	case <-time.After(n.pause):
 	}
 }
 
-// turn waits until a batch may go to a node. Only greetings in a large cluster wait.
-func (r *Relay) turn(ctx context.Context, b *batch) (done func()) {
-	if b.to == 0 && len(r.members.View().Members) > fewNodes {
+// turn waits until a batch may go to a node. Only greetings in a large cluster wait. A node that is
+// down must not hold them up.
+func (r *Relay) turn(ctx context.Context, b *batch, to shard.Member) (done func()) {
+	if b.to == 0 && to.Up && len(r.members.View().Members) > fewNodes {
 		select {
 		case <-ctx.Done():
 		case r.greeting <- struct{}{}:
-			done = sync.OnceFunc(func() { <-r.greeting })
-			time.AfterFunc(time.Second, done) // a dead node must not hold up the others
-			return done
+			return func() { <-r.greeting }
 		}
 	}
 	return func() {}

@@ -231,7 +231,7 @@ func (r *Relay) send(ctx context.Context, n *node, b *batch) {
 		r.mu.Lock()
 		to, signs := n.member, n.signs
 		r.mu.Unlock()
-		done := r.turn(ctx, b)
+		done := r.turn(ctx, b, to)
 		asking, cancel := context.WithTimeout(ctx, r.o.Timeout)
 		answer, err := r.peers.Write(asking, to, path, body, nil)
 		cancel()
