@@ -13,6 +13,7 @@ type Member struct {
 	Peer   string `json:"peer"`   // host:port for requests between nodes
 	HTTP   string `json:"http"`   // host:port
 	Up     bool   `json:"-"`      // it answers, as far as this node knows
+	Run    uint32 `json:"-"`      // changes when another node restarts, also if it was never seen down
 }
 
 // DisplayName is what people call the node: its name, or its id if it has none.

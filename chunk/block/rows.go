@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/klauspost/compress/zstd"
 	"github.com/parquet-go/parquet-go/format"
 
 	"github.com/minitrue/minitrue/chunk"
@@ -91,9 +92,9 @@ func (d *timesDict) add(t []byte) {
 	d.places = append(d.places, at)
 }
 
-func newRowWriter(f disk.File) (*rowWriter, error) {
+func newRowWriter(f disk.File, level zstd.EncoderLevel) (*rowWriter, error) {
 	schema, cols := chunkSchema()
-	pw, err := parquet.NewWriter(f, schema, cols)
+	pw, err := parquet.NewWriter(f, schema, cols, level)
 	if err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/klauspost/compress/zstd"
 	"github.com/parquet-go/parquet-go/format"
 
 	"github.com/minitrue/minitrue/chunk/block/file"
@@ -80,9 +81,9 @@ type seriesWriter struct {
 	levels     []byte
 }
 
-func newSeriesWriter(f disk.File) (*seriesWriter, error) {
+func newSeriesWriter(f disk.File, level zstd.EncoderLevel) (*seriesWriter, error) {
 	schema, cols := seriesSchema()
-	pw, err := parquet.NewWriter(f, schema, cols)
+	pw, err := parquet.NewWriter(f, schema, cols, level)
 	if err != nil {
 		return nil, err
 	}

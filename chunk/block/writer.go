@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/klauspost/compress/zstd"
 	"github.com/oklog/ulid/v2"
 	"github.com/prometheus/prometheus/model/labels"
 
@@ -31,6 +32,7 @@ type WriterOptions struct {
 	Now   func() time.Time // for a new ULID; nil means time.Now
 	FS    disk.FS          // nil means disk.OS
 	Pause func()           // Commit calls it often, so that the caller can throttle it; nil means no pauses
+	Quick bool             // compress faster and a little less, for a block that is merged soon
 }
 
 // Writer writes one block. Only one goroutine may use it. After an error the caller must call
@@ -77,14 +79,18 @@ func Create(root string, o WriterOptions) (*Writer, error) {
 		root: root, tmp: filepath.Join(root, o.ULID.String()+tmpSuffix), fs: o.FS, rest: o.Pause, pairs: index.NewPairs(),
 		meta: Meta{ULID: o.ULID, Version: Version, MinTime: math.MaxInt64, MaxTime: math.MinInt64, Files: map[string]file.Meta{}},
 	}
-	if err := w.open(); err != nil {
+	level := zstd.SpeedBetterCompression
+	if o.Quick {
+		level = zstd.SpeedDefault
+	}
+	if err := w.open(level); err != nil {
 		_ = w.Abort() // the first error says more
 		return nil, fmt.Errorf("create block %s: %w", o.ULID, err)
 	}
 	return w, nil
 }
 
-func (w *Writer) open() error {
+func (w *Writer) open(level zstd.EncoderLevel) error {
 	if _, err := os.Stat(w.dir()); err == nil {
 		return os.ErrExist
 	}
@@ -99,13 +105,13 @@ func (w *Writer) open() error {
 	if err != nil {
 		return err
 	}
-	if w.rows, err = newRowWriter(f); err != nil {
+	if w.rows, err = newRowWriter(f, level); err != nil {
 		return errors.Join(err, f.Close())
 	}
 	if f, err = w.fs.Create(filepath.Join(w.tmp, SeriesFile)); err != nil {
 		return err
 	}
-	if w.series, err = newSeriesWriter(f); err != nil {
+	if w.series, err = newSeriesWriter(f, level); err != nil {
 		return errors.Join(err, f.Close())
 	}
 	if f, err = w.fs.Create(filepath.Join(w.tmp, IndexFile)); err != nil {

@@ -231,7 +231,7 @@ func (s *Store) writeBlock(ctx context.Context, t *view.Table, r span, origin bl
 			return nil, err
 		}
 		if w == nil {
-			if w, err = block.Create(s.blocksDir(), block.WriterOptions{FS: s.o.FS, Pause: rest}); err != nil {
+			if w, err = block.Create(s.blocksDir(), block.WriterOptions{FS: s.o.FS, Pause: rest, Quick: true}); err != nil {
 				return nil, err
 			}
 		}

@@ -127,7 +127,7 @@ func TestManyNodes(t *testing.T) {
 
 // untilRemoved removes a dead node, and waits until the others have its data.
 func untilRemoved(t *testing.T, by *node, name string, left int) {
-	postCluster(t, by, "remove", name)
+	postCluster(t, by, "forget", name)
 	proc.Until(t, name+" is gone", func() error {
 		time.Sleep(500 * time.Millisecond)
 		ring, err := by.cluster("")

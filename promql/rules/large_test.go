@@ -68,7 +68,7 @@ func TestOneOfManyNodesRunsAGroup(t *testing.T) {
 		}
 		return by
 	}
-	if h.members[after(2)[0]].Up = false; h.asked.Load() != 49 {
+	if h.members[after(mostMisses + 2)[0]].Up = false; h.asked.Load() != 49 {
 		t.Errorf("a check takes %d requests", h.asked.Load())
 	}
 	h.runners[h.members[after(1)[0]].ID].Set(nil)

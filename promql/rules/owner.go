@@ -89,10 +89,12 @@ func (r *Runner) survey(ctx context.Context, groups map[string]Group) others {
 }
 
 // surveyFirsts asks only the first node of each group, so that the cost does not grow with the
-// cluster. It reports whether that is enough. Nodes that join begin no group.
+// cluster. It reports whether that is enough. A node begins no group while it joins. Nor does it
+// just after its start, when it would take itself for the first node of all groups.
 func (r *Runner) surveyFirsts(ctx context.Context, o *others, groups map[string]Group) (enough bool) {
 	nodes := slices.DeleteFunc(slices.Clone(o.nodes), func(m shard.Member) bool { return m.State == shard.Joining || m.Observer })
-	member := slices.ContainsFunc(nodes, func(m shard.Member) bool { return m.ID == o.self })
+	r.checks++
+	member := r.checks > mostMisses && slices.ContainsFunc(nodes, func(m shard.Member) bool { return m.ID == o.self })
 	firsts, asked := map[string]string{}, map[string]shard.Member{}
 	o.later, o.left = map[string]bool{}, map[string]bool{}
 	for _, g := range groups {

@@ -48,6 +48,7 @@ type Runner struct {
 	metrics *prom.Metrics
 	changed chan struct{}  // has a value when Set has new groups
 	misses  map[string]int // by key: checks in a row without the first node; used by Run only
+	checks  int            // of a large cluster, so far; used by Run only
 
 	mu      sync.Mutex       // guards the fields below
 	groups  map[string]Group // by id

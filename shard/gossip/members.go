@@ -12,11 +12,12 @@ import (
 // watchHealth keeps the view up to date with the members that are up.
 func (c *Membership) watchHealth(ctx context.Context) {
 	for {
-		up := map[string]bool{}
+		up, runs := map[string]bool{}, map[string]uint32{}
 		for _, m := range c.others() {
 			up[m.id] = true
+			runs[m.id] += m.run.nonce // an earlier run may still count as alive
 		}
-		c.setUp(up)
+		c.setUp(up, runs)
 		select {
 		case <-ctx.Done():
 			return
@@ -25,14 +26,14 @@ func (c *Membership) watchHealth(ctx context.Context) {
 	}
 }
 
-func (c *Membership) setUp(up map[string]bool) {
+func (c *Membership) setUp(up map[string]bool, runs map[string]uint32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if maps.Equal(up, c.up) {
+	if maps.Equal(runs, c.runs) {
 		return
 	}
 	before := c.up
-	c.up = up
+	c.up, c.runs = up, runs
 	for _, m := range c.View().Members {
 		switch {
 		case up[m.ID] && !before[m.ID]:

@@ -51,6 +51,7 @@ type Membership struct {
 	waiting   []merkle.Record      // received, and not merged yet
 	mergedAt  time.Time            // when merge last changed a record
 	up        map[string]bool      // other nodes, by ID
+	runs      map[string]uint32    // of the same nodes; see shard.Member
 	changed   chan struct{}        // closed when the view changes
 	warned    map[string]bool      // logged warnings that still apply
 	offeredAt map[string]time.Time // by member: when it was last offered records

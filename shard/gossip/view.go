@@ -65,7 +65,7 @@ func (c *Membership) derive() (*shard.View, error) {
 		a := s.addresses[n.ID]
 		v.Members = append(v.Members, shard.Member{
 			Node: n, Name: a.Name, Gossip: a.Gossip, Peer: a.Peer, HTTP: a.HTTP,
-			Up: n.ID == c.identity.ID || c.up[n.ID],
+			Up: n.ID == c.identity.ID || c.up[n.ID], Run: c.runs[n.ID],
 		})
 	}
 	return v, nil

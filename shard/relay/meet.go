@@ -2,41 +2,23 @@ package relay
 
 import (
 	"context"
-	"math/rand/v2"
-	"time"
 
 	"github.com/minitrue/minitrue/shard"
 )
 
-// Each node greets every other one. In a large cluster, so many TLS handshakes at once would time
-// out, and begin again.
+// In a small cluster, each node greets every other one. In a large one, so many TLS handshakes
+// would time out and begin again. There a node greets only when it has something to tell.
 const (
 	fewNodes  = 12
 	greetings = 2 // under way at a time
 )
 
-// greetingPause spreads the greetings of nodes that join or are down, over 3 s for each member. A
-// node that has only restarted must not wait: the others think that it still knows their filters.
-func greetingPause(v *shard.View, m shard.Member) time.Duration {
-	if len(v.Members) <= fewNodes || m.Up && m.State != shard.Joining && v.Self >= 0 && v.Members[v.Self].State != shard.Joining {
-		return 0
-	}
-	return rand.N(time.Duration(len(v.Members)) * 3 * time.Second)
-}
-
-// awaitGreeting waits for the pause of a node, as long as this one has nothing to tell it.
-func (r *Relay) awaitGreeting(ctx context.Context, n *node) {
-	r.mu.Lock()
-	urgent := n.pause == 0 || len(r.own) > 0 || len(r.broker.Retained()) > 0
-	r.mu.Unlock()
-	if urgent {
-		return
-	}
-	select {
-	case <-ctx.Done():
-	case <-n.wake:
-	case <-n.alive:
-	case <-time.After(n.pause):
+// greet makes sure that a node that may have just started gets the filters and the retained
+// messages of this one. The caller holds mu.
+func (r *Relay) greet(n *node) {
+	if len(r.own) > 0 || len(r.broker.Retained()) > 0 {
+		n.all = true
+		signal(n.wake)
 	}
 }
 

@@ -17,11 +17,10 @@ type node struct {
 	alive  chan struct{} // has one token when the node has shown that it is there
 	taking sync.Mutex    // held while a batch of the node is delivered; before the relay's mutex
 
-	pause  time.Duration // before the first request; never changes
-	run    uint64        // names this memory of the node, to the node
-	theirs uint64        // names the node's memory of this one; 0: they have not met
-	up     bool          // it is there, as far as this node knows
-	signs  int           // how often it has asked something of this node
+	run    uint64 // names this memory of the node, to the node
+	theirs uint64 // names the node's memory of this one; 0: they have not met
+	up     bool   // it is there, as far as this node knows
+	signs  int    // how often it has asked something of this node
 
 	// What goes to the node.
 	news    map[string]bool // filters that somebody here subscribes to, or nobody more
@@ -103,7 +102,6 @@ func (r *Relay) Run(ctx context.Context) error {
 			r.mu.Unlock()
 			work.Go(func() {
 				defer cancel()
-				r.awaitGreeting(mine, n)
 				r.serve(mine, n)
 			})
 		}
@@ -128,11 +126,15 @@ func (r *Relay) update(v *shard.View) (fresh []*node) {
 		n := r.nodes[m.ID]
 		if n == nil {
 			n = &node{up: true, wake: make(chan struct{}, 1), alive: make(chan struct{}, 1), run: rand.Uint64() | 1, news: map[string]bool{}, missed: map[string]bool{}, filters: map[string]bool{}}
-			n.pause = greetingPause(v, m)
 			r.nodes[m.ID] = n
 			fresh = append(fresh, n)
-		} else if m.Up && !n.member.Up || m.Peer != n.member.Peer {
+			if len(v.Members) <= fewNodes {
+				signal(n.wake)
+			}
+			r.greet(n)
+		} else if m.Up && (!n.member.Up || m.Run != n.member.Run) || m.Peer != n.member.Peer {
 			signal(n.alive)
+			r.greet(n)
 		}
 		n.member = m
 	}
@@ -151,13 +153,12 @@ func (r *Relay) update(v *shard.View) (fresh []*node) {
 // serve sends to a node what there is for it, until ctx ends.
 func (r *Relay) serve(ctx context.Context, n *node) {
 	for ctx.Err() == nil {
-		if b := r.next(n); b != nil {
-			r.send(ctx, n, b)
-			continue
-		}
 		select {
 		case <-ctx.Done():
 		case <-n.wake:
+		}
+		for b := r.next(n); b != nil && ctx.Err() == nil; b = r.next(n) {
+			r.send(ctx, n, b)
 		}
 	}
 }

@@ -208,3 +208,23 @@ func TestRetainedWithoutRoom(t *testing.T) {
 	net.Cut("2", false)
 	b2.until(t, "end=0", "x=2", "z=5", "y=4")
 }
+
+// In a large cluster, nodes without subscribers do not greet each other. A node that restarts still
+// learns the filters of the others.
+func TestLargeCluster(t *testing.T) {
+	net := relaytest.New(strings.Split("abcdefghijklmn", "")...)
+	a, _, stop := start(t, net, "a", Options{})
+	b, heard, _ := start(t, net, "b", Options{})
+	b.Listen("client", []string{"x"})
+	knows(t, a, true)
+	stop()
+	a, _, _ = start(t, net, "a", Options{})
+	knows(t, a, true)
+	send(a, Message{Topic: "x"}, "1")
+	heard.until(t, "x=1")
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.nodes["c"].up {
+		t.Error("a has tried to greet c")
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"math"
 
+	"github.com/klauspost/compress/zstd"
 	"github.com/parquet-go/parquet-go/deprecated"
 	"github.com/parquet-go/parquet-go/encoding/thrift"
 	"github.com/parquet-go/parquet-go/format"
@@ -46,8 +47,8 @@ type Writer struct {
 	Pause       func() // called often while columns are written, to throttle them
 }
 
-func NewWriter(f disk.File, schema []format.SchemaElement, cols []Column) (*Writer, error) {
-	z, err := newCompressor()
+func NewWriter(f disk.File, schema []format.SchemaElement, cols []Column, level zstd.EncoderLevel) (*Writer, error) {
+	z, err := newCompressor(level)
 	if err != nil {
 		return nil, err
 	}

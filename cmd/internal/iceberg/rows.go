@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/klauspost/compress/zstd"
 	"github.com/parquet-go/parquet-go/deprecated"
 	"github.com/parquet-go/parquet-go/encoding/thrift"
 	"github.com/parquet-go/parquet-go/format"
@@ -75,7 +76,7 @@ func newRowWriter(f disk.File, deviceLabel string) (*rowWriter, error) {
 	for i, id := range []int32{0, 1, 2, 3, 4, 5, 0, 6, 7} { // as in table.json
 		schema[i].FieldID = id
 	}
-	out, err := parquet.NewWriter(f, schema, columns)
+	out, err := parquet.NewWriter(f, schema, columns, zstd.SpeedBetterCompression)
 	if err != nil {
 		return nil, err
 	}

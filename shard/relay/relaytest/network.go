@@ -21,11 +21,14 @@ type Network struct {
 	doors map[string]http.Handler
 	cut   map[string]bool
 	sent  map[string]int
+	runs  map[string]uint32
+	news  chan struct{} // closed when runs changes
 }
 
 // New returns a network of nodes with these ids.
 func New(ids ...string) *Network {
-	return &Network{ids: ids, doors: map[string]http.Handler{}, cut: map[string]bool{}, sent: map[string]int{}}
+	return &Network{ids: ids, doors: map[string]http.Handler{}, cut: map[string]bool{}, sent: map[string]int{},
+		runs: map[string]uint32{}, news: make(chan struct{})}
 }
 
 // Cut takes a node off the network, or brings it back.
@@ -50,21 +53,30 @@ type Node struct {
 
 // View returns all nodes.
 func (n Node) View() *shard.View {
+	n.mu.Lock()
+	defer n.mu.Unlock()
 	v := &shard.View{Self: slices.Index(n.ids, n.ID)}
 	for _, id := range n.ids {
-		v.Members = append(v.Members, shard.Member{Node: shard.Node{ID: id}, Name: id, Up: true})
+		v.Members = append(v.Members, shard.Member{Node: shard.Node{ID: id}, Name: id, Up: true, Run: n.runs[id]})
 	}
 	return v
 }
 
-// Changed returns a channel that is never closed.
-func (n Node) Changed() <-chan struct{} { return nil }
+// Changed returns a channel that is closed when a node starts.
+func (n Node) Changed() <-chan struct{} {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.news
+}
 
 // Handle makes the node answer requests. A node that starts again replaces its handler.
 func (n Node) Handle(_ string, h http.Handler) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.doors[n.ID] = h
+	n.runs[n.ID]++
+	close(n.news)
+	n.news = make(chan struct{})
 }
 
 // Write sends a request to another node.
