@@ -105,7 +105,7 @@ func (b *Block) open() (err error) {
 		return err
 	}
 	data, _ := b.mapped(DaysFile) // most blocks have none
-	b.days = days.File{Data: data, Block: b.meta.ULID, Start: b.meta.MinTime, Zstd: b.cache.zstd}
+	b.days = days.File{Data: data, Block: b.meta.ULID, Start: b.meta.MinTime}
 	b.ids = make([]slot, (b.index.Series+idsEvery-1)/idsEvery)
 	b.forget()
 	return nil

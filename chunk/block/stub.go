@@ -17,7 +17,7 @@ import (
 // needsPacks is in the Needs of a stub.
 const needsPacks = "packs"
 
-// Packs says which partitions lie in which pack.
+// Packs has the partitions of each pack.
 type Packs map[ulid.ULID]*shard.Set
 
 // Add adds a partition to a pack.

@@ -191,7 +191,7 @@ func (w *Writer) addDays(ord uint32, chunks []chunk.Chunk) error {
 			return err
 		}
 		w.daysOut = file.New(f)
-		w.days = &days.Writer{Out: w.daysOut, Block: w.meta.ULID, Compress: w.rows.Compressor.Pack}
+		w.days = &days.Writer{Out: w.daysOut, Block: w.meta.ULID}
 	}
 	w.days.Add(ord, chunks)
 	return nil

@@ -3,6 +3,7 @@ package aggregate
 import (
 	"bytes"
 	"encoding/json"
+	"io"
 	"math"
 	"strconv"
 	"time"
@@ -20,6 +21,7 @@ type answer struct {
 	groups  []group.Group // instead of the total, if the request is about more than one
 	points  *points       // instead of both, for the operation raw
 	took    time.Duration
+	early   io.Writer // takes the text of groups when there is much of it
 }
 
 func (a *answer) append(b []byte) []byte {
@@ -59,6 +61,10 @@ func (a *answer) appendGroups(b []byte) []byte {
 		}
 		b = appendLabels(append(b, `{"labels":`...), a.groups[i].Labels)
 		b = append(a.request.appendGroup(append(b, ','), &a.groups[i]), '}')
+		if len(b) > 64<<10 {
+			_, _ = a.early.Write(b) // on an error the client is gone
+			b = b[:0]
+		}
 	}
 	return append(b, ']')
 }

@@ -102,7 +102,6 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.requests.WithLabelValues(strconv.Itoa(err.Status)).Inc()
 		return
 	}
-	w.Header().Set("Content-Length", strconv.Itoa(len(answer)))
 	_, _ = w.Write(answer) // on an error the client is gone
 	h.requests.WithLabelValues("200").Inc()
 }
@@ -114,7 +113,7 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request, start time.Time)
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), h.o.Timeout)
 	defer cancel()
-	a := answer{request: q}
+	a := answer{request: q, early: w}
 	err := h.ask(ctx, &a)
 	a.took = h.o.Now().Sub(start)
 	h.duration.Observe(a.took.Seconds())
@@ -135,7 +134,7 @@ func (h *Handler) serve(w http.ResponseWriter, r *http.Request, start time.Time)
 		}
 		return b, nil
 	}
-	return a.append(make([]byte, 0, 256+rowText*len(a.groups)*len(q.starts))), nil
+	return a.append(make([]byte, 0, 256+rowText*len(q.starts))), nil
 }
 
 // rowText is about the length of a row with one result.

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"net/http/httptest"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -77,7 +79,7 @@ func dense(b *testing.B, samples []series.Sample) chunk.Chunk {
 }
 
 // BenchmarkYear asks for each day of a year of 100 sensors that report every second. Each question
-// is the first one of a store. The blocks take 2 GB.
+// is the first one of a store. The blocks take 1.5 GB.
 func BenchmarkYear(b *testing.B) {
 	from := time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli()
 	to, dir := from+365*benchDay, b.TempDir()
@@ -101,8 +103,9 @@ func BenchmarkYear(b *testing.B) {
 				}
 				h := aggregate.NewHandler(s, o)
 				b.StartTimer()
-				if w := post(h, body); w.Code != 200 {
-					b.Fatal(w.Body)
+				w := &httptest.ResponseRecorder{} // it keeps no body
+				if h.ServeHTTP(w, httptest.NewRequest("POST", "/query", strings.NewReader(body))); w.Code != 200 {
+					b.Fatal(w.Code)
 				}
 				b.StopTimer()
 				_ = s.Close()

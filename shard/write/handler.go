@@ -64,7 +64,7 @@ type handler struct {
 // answers
 //
 //	200  everything is durable except for the series in the answer
-//	409  the sender knows another ring, and this node leaves or does not own a series ([peer.ErrStale])
+//	409  the sender knows another ring, and this node leaves or is no owner ([peer.ErrStale])
 //	412  this node does not know the id of a series, or one of several writes is older than a delete
 //	503  this node cannot store now, or does not know of a delete that the sender has applied
 //

@@ -9,7 +9,7 @@ import (
 	"sort"
 	"sync"
 
-	"github.com/klauspost/compress/zstd"
+	"github.com/klauspost/compress/s2"
 
 	"github.com/minitrue/minitrue/chunk"
 )
@@ -40,9 +40,8 @@ func Worth(chunks []chunk.Chunk) bool {
 
 // Writer writes a file. Out must remember its errors.
 type Writer struct {
-	Out      io.Writer
-	Block    [16]byte
-	Compress func(dst, raw []byte) []byte
+	Out   io.Writer
+	Block [16]byte
 
 	size        uint64
 	directory   []byte
@@ -57,7 +56,7 @@ func (w *Writer) Add(ord uint32, chunks []chunk.Chunk) {
 		w.cut(chunks, h)
 		w.encode()
 		key := uint64(ord)*24 + uint64(h)
-		w.record = w.Compress(append(w.record[:0], 0, 0, 0, 0), w.raw)
+		w.record = append(append(w.record[:0], 0, 0, 0, 0), s2.EncodeBetter(nil, w.raw)...)
 		le.PutUint32(w.record, checksum(w.Block, key, w.record[4:]))
 		_, _ = w.Out.Write(w.record)
 		w.size += uint64(len(w.record))
@@ -109,7 +108,6 @@ type File struct {
 	Data  []byte
 	Block [16]byte
 	Start int64 // of the block, ms
-	Zstd  *zstd.Decoder
 }
 
 // record returns the compressed runs of a key, or nil.
@@ -149,7 +147,7 @@ func (f *File) runs(s *scratch, ord uint32, h int) []Run {
 	if packed == nil {
 		return nil
 	}
-	raw, err := f.Zstd.DecodeAll(packed, s.raw[:0])
+	raw, err := s2.Decode(s.raw[:cap(s.raw)], packed)
 	if err != nil {
 		return nil
 	}
@@ -190,7 +188,7 @@ func (f *File) Walk(ord uint32, mint, maxt int64, until func(t int64) int64, tak
 	for ; len(runs) > 0 && runs[0].MinTime <= maxt; runs = runs[1:] {
 		from, t := runs[0].From, runs[0].MinTime
 		last := min(until(t), maxt)
-		if last/day == t/day && (last+1)%hour == 0 && hourOf(last+1) != h { // the window ends at another hour today
+		if (last+1)/day == t/day && (last+1)%hour == 0 && hourOf(last+1) != h { // the window ends at another hour today
 			h = hourOf(last + 1)
 			runs = slices.DeleteFunc(f.runs(s, ord, h), func(r Run) bool { return r.From < from })
 		}

@@ -8,8 +8,6 @@ import (
 	"time"
 	_ "time/tzdata"
 
-	"github.com/klauspost/compress/zstd"
-
 	"github.com/minitrue/minitrue/chunk"
 )
 
@@ -20,12 +18,10 @@ func hourly(hours int64) *File {
 		chunks[i].Observe(i*hour+5, 1)
 	}
 	var out bytes.Buffer
-	encoder, _ := zstd.NewWriter(nil)
-	decoder, _ := zstd.NewReader(nil)
-	w := Writer{Out: &out, Compress: func(dst, raw []byte) []byte { return encoder.EncodeAll(raw, dst) }}
+	w := Writer{Out: &out}
 	w.Add(7, chunks)
 	w.Finish()
-	return &File{Data: out.Bytes(), Zstd: decoder}
+	return &File{Data: out.Bytes()}
 }
 
 // Runs alone answer for each day of three years, also where the clocks change.
@@ -49,7 +45,7 @@ func FuzzRuns(f *testing.F) {
 	good := hourly(30)
 	f.Add(good.Data, uint8(3))
 	f.Fuzz(func(t *testing.T, data []byte, h uint8) {
-		if got := (&File{Data: data, Zstd: good.Zstd}).runs(&scratch{}, 7, int(h%24)); got != nil && !slices.Equal(got, good.runs(&scratch{}, 7, int(h%24))) {
+		if got := (&File{Data: data}).runs(&scratch{}, 7, int(h%24)); got != nil && !slices.Equal(got, good.runs(&scratch{}, 7, int(h%24))) {
 			t.Errorf("damage gives the runs %v", got)
 		}
 	})

@@ -5,7 +5,7 @@
 // (UTC). So a local day is two runs, also where it has 23 or 25 hours.
 //
 //	file:    record │ record │ … │ (u64 series × 24 + hour, u64 end of its record) × n │ u64 n
-//	record:  u32 CRC-32C │ zstd(10 columns of u64, one value for each run)
+//	record:  u32 CRC-32C │ S2(10 columns of u64, one value for each run)
 //
 // Numbers are little endian. The checksum also covers the block's name, the series and the hour.
 // The file is derived. A reader that misses a record, or finds it damaged, reads the chunks.
