@@ -130,6 +130,16 @@ func TestMishaps(t *testing.T) {
 			w.fails(w.nodes[0].Round(w.Context()), "mounted")
 			w.bucket.InMemBucket = right
 		},
+		"a new cluster begins with the wrong bucket": func(w *world) {
+			right := w.bucket.InMemBucket
+			w.bucket.InMemBucket = objstore.NewInMemBucket()
+			w.found(2, 2)
+			w.must(errors.Join(w.nodes[0].Inherit(w.Context()), w.nodes[1].Inherit(w.Context()), w.nodes[0].Round(w.Context())))
+			w.bucket.InMemBucket = right
+			for _, n := range w.nodes {
+				_, _ = n.Round(w.Context()), n.Inherit(w.Context())
+			}
+		},
 		"the bucket is away": func(w *world) {
 			w.bucket.left.Store(0)
 			_, err := w.read(0, 0)

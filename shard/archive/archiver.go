@@ -57,6 +57,8 @@ type Archiver struct {
 	waiting prometheus.Gauge
 	failing *prometheus.GaugeVec
 
+	introducing sync.Mutex // held while the first claim is written; before mu
+
 	mu    sync.Mutex // guards state
 	state state
 }

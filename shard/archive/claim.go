@@ -14,7 +14,6 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/minitrue/minitrue/chunk/block"
-	"github.com/minitrue/minitrue/chunk/pack"
 	"github.com/minitrue/minitrue/chunk/store"
 	"github.com/minitrue/minitrue/shard"
 )
@@ -126,39 +125,58 @@ func (c *claim) decode(packed []byte) error {
 	return err
 }
 
-func (c *claim) encode() ([]byte, error) {
+func (b *Bucket) putClaim(ctx context.Context, c *claim) error {
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
-	err := errors.Join(json.NewEncoder(w).Encode(c), w.Close())
-	return packed.Bytes(), err
-}
-
-// load reads the claims. It fails if the bucket and the data folder do not belong together.
-func (r *round) load(ctx context.Context) (err error) {
-	r.loaded = r.o.Now()
-	if r.claims, err = r.o.Bucket.claims(ctx); err != nil {
+	if err := errors.Join(json.NewEncoder(w).Encode(c), w.Close()); err != nil {
 		return err
 	}
-	s, uses := r.current(), r.uses()
-	i := slices.IndexFunc(r.claims, func(c *claim) bool { return c.name == s.Claim })
-	switch {
-	case i >= 0 && r.claims[i].Renewal > s.Renewals:
-		return errors.New("the data folder is an old copy, and the bucket has changed since: make a backup of this node, and restore it into an empty folder")
-	case i >= 0:
-		r.own = r.claims[i]
+	return b.put(ctx, claimsFolder+c.name.String(), packed.Bytes())
+}
+
+// introduce writes an empty claim before this node learns anything. Its knowledge counts only for a
+// bucket that has its claim. Otherwise a wrong, empty bucket would make the right one seem unused.
+func (a *Archiver) introduce(ctx context.Context) error {
+	a.introducing.Lock()
+	defer a.introducing.Unlock()
+	s := a.current()
+	if s.Renewals > 0 {
 		return nil
-	case len(uses) > 0:
-		for id := range uses[0].Packs {
-			if _, err := r.o.Bucket.Get(ctx, pack.Name(id, block.MetaFile)); err != nil {
-				return fmt.Errorf("%w; check that the section archive names the right place, and that a folder is mounted", err)
-			}
-		}
-	case s.Renewals > 0 && len(r.claims) > 0:
-		return errors.Join(errors.New("the bucket does not know this node, so the node reads it anew"), r.beginAnew())
 	}
-	r.own = &claim{Version: claimVersion, name: s.Claim}
-	r.claims = slices.Insert(r.claims, 0, r.own)
-	return nil
+	if err := a.o.Bucket.putClaim(ctx, &claim{Version: claimVersion, Time: a.o.Now(), name: s.Claim}); err != nil {
+		return err
+	}
+	return a.update(func(s *state) { s.Renewals++ })
+}
+
+// readClaims reads all claims. It fails if the bucket and the data folder do not belong together.
+func (a *Archiver) readClaims(ctx context.Context) (all []*claim, own *claim, err error) {
+	if err := a.introduce(ctx); err != nil {
+		return nil, nil, err
+	}
+	if all, err = a.o.Bucket.claims(ctx); err != nil {
+		return nil, nil, err
+	}
+	s := a.current()
+	switch i := slices.IndexFunc(all, func(c *claim) bool { return c.name == s.Claim }); {
+	case i >= 0 && all[i].Renewal <= s.Renewals:
+		return all, all[i], nil
+	case i >= 0:
+		err = errors.New("the data folder is an old copy, and the bucket has changed since: make a backup of this node, and restore it into an empty folder")
+	case len(a.uses()) > 0:
+		err = fmt.Errorf("the bucket lacks %s%s: check that the section archive names the right place, and that a folder is mounted; if so, remove %s and restart",
+			claimsFolder, s.Claim, a.stateFile())
+	default:
+		err = errors.Join(errors.New("the bucket does not know this node, so the node reads it anew"), a.beginAnew())
+		a.tellStore(errUnread)
+	}
+	return nil, nil, err
+}
+
+func (r *round) load(ctx context.Context) (err error) {
+	r.loaded = r.o.Now()
+	r.claims, r.own, err = r.readClaims(ctx)
+	return err
 }
 
 // renew writes this node's claim. It first replaces damaged stubs, because their packs would lose
@@ -183,11 +201,7 @@ func (r *round) renew(ctx context.Context) error {
 	if err := r.update(func(s *state) { s.Renewals++; c.Renewal = s.Renewals }); err != nil {
 		return err
 	}
-	packed, err := c.encode()
-	if err != nil {
-		return err
-	}
-	return r.o.Bucket.put(ctx, claimsFolder+c.name.String(), packed)
+	return r.o.Bucket.putClaim(ctx, c)
 }
 
 // claimOf returns the newest claim of a node, or nil.

@@ -5,8 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"math"
 	"slices"
+
+	"github.com/oklog/ulid/v2"
 
 	"github.com/minitrue/minitrue/chunk/block"
 	"github.com/minitrue/minitrue/shard"
@@ -14,6 +17,7 @@ import (
 
 // Answer tells a new owner which packs it needs.
 type Answer struct {
+	Claim ulid.ULID `json:"claim"` // the answer counts only for a bucket with this claim
 	Knows shard.Set `json:"knows"` // the partitions that the answer is about
 	Uses  []Use     `json:"uses"`
 }
@@ -21,7 +25,8 @@ type Answer struct {
 // Answer lists the stubs of some partitions. It leaves out the partitions where a delete hides
 // samples of a stub. Repair copies these.
 func (a *Archiver) Answer(parts *shard.Set) (*Answer, error) {
-	answer := &Answer{Knows: *a.current().Knows.And(parts)}
+	s := a.current()
+	answer := &Answer{Claim: s.Claim, Knows: *s.Knows.And(parts)}
 	err := a.store.EachStub(func(m block.Meta, deleted *shard.Set) {
 		answer.Uses = append(answer.Uses, useOf(m).within(answer.Knows.Without(deleted)))
 	})
@@ -33,8 +38,16 @@ func (a *Archiver) TakeOver(ctx context.Context, m shard.Member, parts *shard.Se
 	if parts = parts.Without(&a.current().Knows); parts.Len() == 0 {
 		return nil
 	}
+	if err := a.introduce(ctx); err != nil {
+		return err
+	}
 	guard := a.cluster.Guard()
 	answer, err := a.cluster.Ask(ctx, m, parts)
+	if err == nil {
+		if _, err = a.o.Bucket.Get(ctx, claimsFolder+answer.Claim.String()); errors.Is(err, fs.ErrNotExist) {
+			return nil // the node has another bucket, or none
+		}
+	}
 	for i := 0; err == nil && i < len(answer.Uses); i++ {
 		err = a.attach(ctx, answer.Uses[i], math.MaxUint64, guard)
 	}
@@ -128,7 +141,7 @@ func (a *Archiver) inherit(ctx context.Context, v *shard.View) error {
 	if parts.Len() == 0 {
 		return nil
 	}
-	claims, err := a.o.Bucket.claims(ctx)
+	claims, _, err := a.readClaims(ctx)
 	if err != nil {
 		return err
 	}
