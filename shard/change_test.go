@@ -83,7 +83,7 @@ func TestJoinTogether(t *testing.T) {
 	}{
 		{"none", nil, nil},
 		{"at once", []Node{joins(5, ""), joins(5, ""), joins(7, "")}, []int{3, 4, 5}},
-		{"one comes late", []Node{joins(5, ""), joins(5+joinTogether, ""), joins(6+joinTogether, "")}, []int{3, 4}},
+		{"one comes late", []Node{joins(5, ""), joins(5+joinGap, ""), joins(6+2*joinGap, "")}, []int{3, 4}},
 		{"a replacement comes first", []Node{joins(6, ""), joins(5, base[0].ID), joins(7, "")}, []int{4}},
 		{"a replacement waits", []Node{joins(5, ""), joins(6, base[0].ID), joins(7, "")}, []int{3, 5}},
 		{"an observer has nothing to copy", []Node{joins(5, ""), {State: Joining, Since: 5, Observer: true}}, []int{4}},

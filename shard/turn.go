@@ -1,6 +1,9 @@
 package shard
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // chooseChange chooses the change that is under way. Nodes that leave come first, because one of
 // them may be dead and would block any other change. A node joins before that only if no other node
@@ -24,6 +27,11 @@ func (r *Ring) chooseChange() {
 // first. A node that has copied for hours does not wait for one that has just begun.
 const joinTogether = 60_000
 
+// joinGap is the longest pause (ms) between two nodes that join in one change. It is shorter than
+// a change can be. Otherwise one node could add a newcomer to a change that another has just ended,
+// and its writes would miss the owners in between.
+const joinGap = 5_000
+
 // findComing returns the nodes that join with the current change. A node that replaces another one
 // joins alone. It takes exactly that node's place, and no other data moves.
 func (r *Ring) findComing() (out []int) {
@@ -39,6 +47,13 @@ func (r *Ring) findComing() (out []int) {
 			out = append(out, i)
 		}
 	}
+	slices.SortFunc(out, func(a, b int) int { return cmp.Compare(r.nodes[a].Since, r.nodes[b].Since) })
+	for k := 1; k < len(out); k++ {
+		if r.nodes[out[k]].Since-r.nodes[out[k-1]].Since > joinGap {
+			out = out[:k]
+		}
+	}
+	slices.Sort(out)
 	return out
 }
 

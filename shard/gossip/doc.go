@@ -43,8 +43,8 @@
 //	with seeds ──▶ joining ──Activate──────▶ ╵
 //
 // All nodes that are leaving go with one change. It comes before joins and before another number of
-// copies, so that nothing waits for a node that is dead and forgotten. Nodes that join within a
-// minute do so with one change, too.
+// copies, so that nothing waits for a node that is dead and forgotten. Nodes that join seconds
+// apart do so with one change, too.
 //
 // Each node tells others, at the addresses where they were last, that they belong to its cluster.
 // So a node that lost its disk, and would found a second cluster, ends before it is ready.

@@ -556,6 +556,13 @@ func (w *world) topology() {
 	if !n.up || n.view.Self < 0 {
 		return
 	}
+	x := w.r.IntN(8)
+	joins := x < 4 && len(w.nodes) < 8
+	for _, other := range w.nodes { // package gossip does this before each decision of an operator
+		if !joins && w.hears(n.id, other.id) {
+			n.merge(other.records)
+		}
+	}
 	v := n.View()
 	active := 0
 	for _, m := range v.Members {
@@ -563,19 +570,20 @@ func (w *world) topology() {
 			active++
 		}
 	}
-	switch x := w.r.IntN(8); {
-	case x < 4 && len(w.nodes) < 8:
+	switch {
+	case v.Self < 0:
+	case joins:
 		id := fmt.Sprint("n", len(w.nodes))
 		w.log("%s joins by %s", id, n.id)
 		j := w.start(id, n.records)
 		j.change("node/"+id, func(rec *record) {
-			rec.node = shard.Node{ID: id, State: shard.Joining, Since: int64(w.version)}
+			rec.node = shard.Node{ID: id, State: shard.Joining, Since: w.clock + int64(w.version)}
 		})
 		n.merge(j.records)
 	case x == 4:
 		to := 1 + w.r.IntN(3)
 		w.log("%s wants %d copies", n.id, to)
-		n.change(wantedKey, func(rec *record) { rec.copies = shard.Resize{To: to, Since: int64(w.version)} })
+		n.change(wantedKey, func(rec *record) { rec.copies = shard.Resize{To: to, Since: w.clock + int64(w.version)} })
 	case active > 1:
 		m := v.Members[w.r.IntN(len(v.Members))]
 		if x == 5 { // the node leaves by itself, or is removed because it is down
@@ -584,7 +592,7 @@ func (w *world) topology() {
 		if dead := w.node(m.ID); m.State == shard.Active && (m.ID == n.id || !dead.up) {
 			dead.lost = !dead.up
 			w.log("%s begins to leave, says %s", m.ID, n.id)
-			n.change("node/"+m.ID, func(rec *record) { rec.node.State, rec.node.Since = shard.Leaving, int64(w.version) })
+			n.change("node/"+m.ID, func(rec *record) { rec.node.State, rec.node.Since = shard.Leaving, w.clock+int64(w.version) })
 		}
 	}
 }
