@@ -27,9 +27,9 @@ func (r *Ring) chooseChange() {
 // first. A node that has copied for hours does not wait for one that has just begun.
 const joinTogether = 60_000
 
-// joinGap is the longest pause (ms) between two nodes that join in one change. It is shorter than
-// a change can be. Otherwise one node could add a newcomer to a change that another has just ended,
-// and its writes would miss the owners in between.
+// joinGap is the longest pause (ms) between two nodes that join in one change. Every change takes
+// longer than that. So no newcomer enters a change that has just ended on another node. Writes
+// would then miss some new owners.
 const joinGap = 5_000
 
 // findComing returns the nodes that join with the current change. A node that replaces another one

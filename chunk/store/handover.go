@@ -32,7 +32,7 @@ func (s *Store) SendBuckets(ctx context.Context, parts *shard.Set, w io.Writer) 
 	return s.send(ctx, v, v.Coarse, parts, w)
 }
 
-// Filled counts, for each window, those of some partitions that have samples there.
+// Filled is the number of partitions with samples, by window.
 type Filled map[int64]int
 
 // Filled returns the counts for some partitions.

@@ -31,7 +31,7 @@ const (
 	patience  = 2 * time.Second // with another node; after that, this node runs the group, too
 	maxAnswer = 64 << 20        // bytes of an answer of another node
 
-	fewNodes   = 12 // so many may all ask each other
+	fewNodes   = 12 // up to this size, each node asks all others
 	mostMisses = 4  // checks that wait for the first node of a group; it may lack the file
 	deputies   = 2  // nodes that stand in for a first node that is up and does not answer
 )

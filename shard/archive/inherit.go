@@ -131,7 +131,7 @@ func (a *Archiver) follow() error {
 }
 
 func (a *Archiver) inherit(ctx context.Context, v *shard.View) error {
-	var unheard error // such a node may know of deletes that its claim lacks
+	var unheard error // a node that does not answer may know of deletes that its claim lacks
 	for i, m := range v.Members {
 		if parts := a.unknown(v); i != v.Self && parts.And(v.Ring.Written(i)).Len() > 0 {
 			unheard = cmp.Or(unheard, a.TakeOver(ctx, m, parts))
@@ -158,7 +158,7 @@ func (a *Archiver) inherit(ctx context.Context, v *shard.View) error {
 	return a.update(func(s *state) { s.Knows.Union(parts) })
 }
 
-// newest returns the newest use of each of some partitions in each period.
+// newest returns the newest use for each partition and period.
 func newest(claims []*claim, parts *shard.Set) (uses []Use) {
 	left := map[int64]*shard.Set{}
 	for _, c := range claims {
