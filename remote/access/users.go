@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -59,7 +60,7 @@ type Users struct {
 	checks  chan struct{}      // one entry for each running bcrypt check
 	slow    chan struct{}      // the same for addresses with wrong passwords
 	flight  singleflight.Group // checks equal passwords only once when they come at the same time
-	good    memory
+	good    sync.Map           // for each account, the sum of its right password
 	bad     memory
 	guesses guesses
 	refused *prometheus.CounterVec
@@ -67,12 +68,16 @@ type Users struct {
 	close   func()
 }
 
-// list is immutable.
+// account is a user name with the hash of its password.
+type account struct{ name, hash string }
+
+// list is the users of one Set. Only fastest changes.
 type list struct {
 	byName     map[string]*User
 	byToken    map[string]*User // by the hash of the token
 	http, mqtt bool             // whether any user may use it
 	decoy      string           // a hash to compare with for unknown users; "" if no user has a password
+	fastest    atomic.Int64     // ns of the fastest bcrypt check; 0 before the first
 }
 
 // New returns the users of a list. The entries must have passed Check.
@@ -152,15 +157,16 @@ func (u *Users) Login(address, name, password string) (*User, error) {
 	if hash == "" {
 		return nil, u.refuse(ErrDenied)
 	}
+	password = password[:min(len(password), 72)] // bcrypt ignores the rest
 	sum := u.sum(name, hash, password)
-	if u.good.has(sum) {
+	if right, _ := u.good.Load(account{name, hash}); right == sum {
 		return user, nil
 	}
 	if u.bad.has(sum) {
 		return nil, u.refuse(ErrDenied)
 	}
 	_, err, _ := u.flight.Do(Host(address)+" "+string(sum[:]), func() (any, error) {
-		return nil, u.check(Host(address), hash, password, user != nil && user.Password != "", sum)
+		return nil, u.check(Host(address), sum, func() bool { return u.compare(l, account{name, hash}, password, sum) })
 	})
 	if err != nil {
 		return nil, u.refuse(err)
@@ -168,8 +174,8 @@ func (u *Users) Login(address, name, password string) (*User, error) {
 	return user, nil
 }
 
-// check waits for its turn and compares a password with a hash.
-func (u *Users) check(host, hash, password string, known bool, sum [32]byte) error {
+// check waits for its turn and then asks whether a password is right.
+func (u *Users) check(host string, sum [32]byte, right func() bool) error {
 	lane, err := u.await(host)
 	if err != nil {
 		return err
@@ -181,13 +187,39 @@ func (u *Users) check(host, hash, password string, known bool, sum [32]byte) err
 		}
 		<-lane
 	}()
-	if err := bcrypt.CompareHashAndPassword([]byte(hash), []byte(password)); err != nil || !known {
+	if !right() {
 		u.guesses.add(host, u.o.Now())
 		u.bad.add(sum)
 		return ErrDenied
 	}
-	u.good.add(sum)
 	return nil
+}
+
+// compare reports whether a password is right. A guess needs no bcrypt if the user has no password,
+// or if the right one is cached. compare then sleeps as long, so that the time tells little.
+func (u *Users) compare(l *list, a account, password string, sum [32]byte) bool {
+	right, cached := u.good.Load(a)
+	if right == sum {
+		return true
+	}
+	user, fastest := l.byName[a.name], time.Duration(l.fastest.Load())
+	wrong := cached || user == nil || user.Password == ""
+	if wrong && fastest > 0 {
+		u.o.Sleep(fastest)
+		return false
+	}
+	began := u.o.Now()
+	err := bcrypt.CompareHashAndPassword([]byte(a.hash), []byte(password))
+	if took := u.o.Now().Sub(began); fastest == 0 || took < fastest {
+		l.fastest.Store(int64(took))
+	}
+	if wrong || err != nil {
+		return false
+	}
+	if !strings.Contains(password, "\x00") { // for bcrypt, "a\x00a" equals "a"
+		u.good.Store(a, sum)
+	}
+	return true
 }
 
 // await waits for a turn to check a password. It returns a channel in which it has taken an entry;

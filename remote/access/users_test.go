@@ -253,3 +253,27 @@ func TestManyAddressesGuess(t *testing.T) {
 		}
 	})
 }
+
+// A guess that cannot be right takes the time of bcrypt, but not its CPU.
+func TestHopelessGuessesSleep(t *testing.T) {
+	long, slept := strings.Repeat("x", 72), false
+	u := New([]User{{Name: "ann", Password: hash(t, "a")}, {Name: "bob", Password: hash(t, long)}},
+		Options{Sleep: func(time.Duration) { slept = true }})
+	for i, row := range []struct {
+		name, password string
+		ok, sleeps     bool
+	}{
+		{"ann", "b", false, false},
+		{"eve", long, false, true},
+		{"ann", "a\x00a", true, false},
+		{"ann", "a", true, false},
+		{"ann", "c", false, true},
+		{"bob", long + "y", true, false},
+		{"bob", long, true, false},
+	} {
+		slept = false
+		if _, err := u.Login(fmt.Sprint("192.0.2.", i), row.name, row.password); (err == nil) != row.ok || slept != row.sleeps {
+			t.Errorf("%+v: %v, slept %v", row, err, slept)
+		}
+	}
+}

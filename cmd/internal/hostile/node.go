@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
+	"golang.org/x/crypto/bcrypt"
 
 	"github.com/minitrue/minitrue/chunk/throttle"
 	"github.com/minitrue/minitrue/cmd/internal/bench"
@@ -53,6 +54,12 @@ func start(ctx context.Context, o *Options, cancel context.CancelCauseFunc) (n *
 	var c config.File
 	n.Sensor, n.Dashboard = login(&c, "sensor", access.Write), login(&c, "dashboard", access.Read)
 	n.Reader, n.Writer = login(&c, "reader", access.Read), login(&c, "writer", access.Write)
+	// Hostile clients guess the sensors' password. A token would cost the node less to check.
+	hash, err := bcrypt.GenerateFromPassword([]byte(n.Sensor.Password), bcrypt.DefaultCost)
+	if err != nil {
+		return nil, err
+	}
+	c.Users[0].Token, c.Users[0].Password = "", string(hash)
 	text, err := yaml.Marshal(c)
 	if err != nil {
 		return nil, err
