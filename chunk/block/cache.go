@@ -1,6 +1,7 @@
 package block
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -8,24 +9,26 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/minitrue/minitrue/chunk/block/parquet"
+	"github.com/minitrue/minitrue/chunk/budget"
 	"github.com/minitrue/minitrue/chunk/cache"
 )
 
 // A Cache bounds the memory for decompressed parts of open blocks. A reader may still use data
 // after the cache has dropped it.
 type Cache struct {
-	limit int64
-	age   atomic.Uint32
-	zstd  *zstd.Decoder // safe for concurrent use
+	limit    int64
+	age      atomic.Uint32
+	unpacked atomic.Int64
+	zstd     *zstd.Decoder // safe for concurrent use
 
 	labels   *cache.Table[labels.Labels] // by the block's number of the series
 	postings *cache.Table[postings]
 	rows     *cache.Table[[]Row] // like labels
 
-	mu    sync.Mutex // guards what follows, and the sizes of slots
-	ring  []*slot
-	hand  int
+	mu    sync.Mutex // guards what follows
+	queue []*slot    // the full slots
 	bytes int64
+	lent  int64 // bytes that readers have added to the limit
 }
 
 const (
@@ -57,12 +60,39 @@ func (c *Cache) Bytes() int64 {
 	return c.bytes
 }
 
+// Grow makes the cache hold need bytes until shrink is called, as far as a lease can spare them.
+func (c *Cache) Grow(need int64, from *budget.Lease) (shrink func()) {
+	more := from.Spare(need - c.limit)
+	if more == 0 {
+		return func() {}
+	}
+	c.lend(more)
+	return sync.OnceFunc(func() {
+		c.lend(-more)
+		from.Give(more)
+	})
+}
+
+func (c *Cache) lend(bytes int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.lent += bytes
+	c.evict()
+}
+
+// ScanBytes is what one reader needs in the cache to read the series of a block in order, without
+// unpacking a page twice: the statistics of a row group, and some data pages. The cache evicts
+// late, so there is room for three row groups.
+const ScanBytes = 3*8*maxFixed*groupRows + 4*pageBytes
+
+// Unpacked returns how many bytes were ever put into the cache.
+func (c *Cache) Unpacked() int64 { return c.unpacked.Load() }
+
 // slot holds one decoded value. The cache may empty it at any time.
 type slot struct {
 	value atomic.Pointer[decoded]
-	used  atomic.Bool // since the hand has passed
+	used  atomic.Bool // since it entered the queue
 	mu    sync.Mutex  // held while decoding, so that only one reader does it
-	size  int64       // the size in the ring; 0 means that the slot is not there
 }
 
 // decoded is the value of a slot: a column of fixed width, or a page of byte arrays.
@@ -97,47 +127,42 @@ func (c *Cache) get(s *slot, decode func() (*decoded, error)) (*decoded, error) 
 	return v, nil
 }
 
-// keep fills an empty slot, and evicts slots that were not used lately (the clock algorithm).
+// keep fills an empty slot, and evicts slots that were not used lately.
 func (c *Cache) keep(s *slot, v *decoded) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s.size = v.size()
+	c.unpacked.Add(v.size())
+	c.bytes += v.size()
+	c.evict()
 	s.value.Store(v)
-	c.ring = append(c.ring, s)
-	c.bytes += s.size
-	for c.bytes > c.limit && len(c.ring) > 1 {
-		if c.hand >= len(c.ring) {
-			c.hand = 0
+	s.used.Store(true)
+	c.queue = append(c.queue, s)
+}
+
+// evict empties slots until the rest fits, the oldest first. A slot that was used goes to the end
+// of the queue instead. The caller holds mu.
+func (c *Cache) evict() {
+	for c.bytes > c.limit+c.lent && len(c.queue) > 0 {
+		s := c.queue[0]
+		if c.queue[0], c.queue = nil, c.queue[1:]; s.used.Swap(false) {
+			c.queue = append(c.queue, s)
+		} else {
+			c.drop(s)
 		}
-		if o := c.ring[c.hand]; o == s || o.used.Swap(false) {
-			c.hand++
-			continue
-		}
-		c.drop(c.hand)
 	}
 }
 
-// drop empties the slot at index i of the ring. The caller holds mu.
-func (c *Cache) drop(i int) {
-	s := c.ring[i]
-	s.value.Store(nil)
-	c.bytes -= s.size
-	s.size = 0
-	last := len(c.ring) - 1
-	c.ring[i] = c.ring[last]
-	c.ring[last] = nil
-	c.ring = c.ring[:last]
-}
+// drop empties a slot. The caller holds mu.
+func (c *Cache) drop(s *slot) { c.bytes -= s.value.Swap(nil).size() }
 
 // forget empties slots.
 func (c *Cache) forget(gone map[*slot]bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for i := 0; i < len(c.ring); {
-		if gone[c.ring[i]] {
-			c.drop(i)
-		} else {
-			i++
+	c.queue = slices.DeleteFunc(c.queue, func(s *slot) bool {
+		if gone[s] {
+			c.drop(s)
 		}
-	}
+		return gone[s]
+	})
 }

@@ -51,6 +51,19 @@ func (l *Lease) Take(n int64) error {
 	return err
 }
 
+// Spare takes up to n bytes for something that the request can do without, and returns how many. It
+// leaves three quarters of the request's limit for other needs. A nil lease has nothing to spare.
+func (l *Lease) Spare(n int64) int64 {
+	if l == nil || n <= 0 {
+		return 0
+	}
+	n = max(0, min(n, l.from.each/4-l.Held()))
+	if _, err := l.take(n); err != nil {
+		return 0
+	}
+	return n
+}
+
 // The work of a request grows with its memory. So a large request pays for each step of bytes.
 const (
 	step     = 128 << 10

@@ -1,6 +1,8 @@
 package store
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"runtime"
@@ -9,6 +11,8 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
+	"github.com/minitrue/minitrue/chunk"
+	"github.com/minitrue/minitrue/chunk/budget"
 	"github.com/minitrue/minitrue/chunk/longtest"
 	"github.com/minitrue/minitrue/chunk/series"
 )
@@ -140,4 +144,43 @@ func coldChunks(t *testing.T, s *Store, look func()) (n uint64) {
 		t.Fatal(err)
 	}
 	return n
+}
+
+// A query over many blocks unpacks each page once, whatever the size of the cache.
+func TestPagesAreUnpackedOnce(t *testing.T) {
+	const count, blocks = 40_000, 6
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	dir := t.TempDir()
+	s := open(t, dir, Options{})
+	for b := range int64(blocks) {
+		var all series.Batch
+		for i := range count {
+			o := one(fmt.Sprint("m", i), series.Sample{T: epoch + b*chunk.Span, V: float64(i)})
+			o.Series[0].First = i
+			all.Series, all.Samples = append(all.Series, o.Series...), append(all.Samples, o.Samples...)
+		}
+		if err := errors.Join(s.Append(t.Context(), &all), s.Flush(t.Context())); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var once int64
+	for _, cache := range []int64{1 << 30, 2 << 20, 1} {
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+		s = open(t, dir, Options{CacheBytes: cache})
+		memory := budget.Queries(1 << 30)
+		ctx, done := memory.Begin(t.Context())
+		got, err := s.Aggregate(ctx, epoch, epoch+blocks*chunk.Span, labels.MustNewMatcher(labels.MatchNotEqual, "__name__", ""))
+		if once = cmp.Or(once, s.cache.Unpacked()); err != nil || got.Count() != count*blocks || s.cache.Unpacked() > once {
+			t.Errorf("cache of %d bytes: %d samples from %d bytes, want %d bytes: %v", cache, got.Count(), s.cache.Unpacked(), once, err)
+		}
+		if memory.Used() != 0 || s.cache.Bytes() > cache+128<<10 {
+			t.Errorf("%d bytes stay charged, and %d cached", memory.Used(), s.cache.Bytes())
+		}
+		done()
+	}
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
 }

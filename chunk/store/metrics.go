@@ -60,6 +60,8 @@ func newMetrics(r prometheus.Registerer, s *Store) metrics {
 		return float64(n)
 	})
 	gauge("cache_bytes", "Memory of what was decompressed of blocks, for the next query.", func() float64 { return float64(s.cache.Bytes()) })
+	r.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "minitrue_store_unpacked_bytes_total",
+		Help: "Bytes that were decompressed because the cache lacked them."}, func() float64 { return float64(s.cache.Unpacked()) }))
 	gauge("reserve_bytes", "Room on the disk that is kept for deletes; 0 while the disk is full and writes are refused.", func() float64 {
 		return float64(s.reserve.Bytes())
 	})

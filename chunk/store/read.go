@@ -28,7 +28,7 @@ func (s *Store) view() *view.View {
 		s.cache.Age()
 	}
 	v := &view.View{
-		Recovered: s.recovered, Ages: s.ages, Own: s.own, Masks: s.masks, Seq: s.tombs.Seq, Expected: s.expected,
+		Recovered: s.recovered, Cache: s.cache, Ages: s.ages, Own: s.own, Masks: s.masks, Seq: s.tombs.Seq, Expected: s.expected,
 		Tables: slices.Clone(s.tables), Blocks: slices.Clone(s.blocks), Coarse: slices.Clone(s.coarse),
 	}
 	v.Hide(s.policy, s.newest())

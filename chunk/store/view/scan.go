@@ -3,11 +3,14 @@ package view
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/minitrue/minitrue/chunk"
+	"github.com/minitrue/minitrue/chunk/block"
+	"github.com/minitrue/minitrue/chunk/budget"
 	"github.com/minitrue/minitrue/chunk/pace"
 	"github.com/minitrue/minitrue/chunk/selection"
 	"github.com/minitrue/minitrue/chunk/series"
@@ -18,6 +21,7 @@ type scan struct {
 	v          *View
 	hits       []Series
 	mint, maxt int64
+	shrink     func()                                                                    // of the cache
 	older      bool                                                                      // see pace.WithOlder
 	onGap      func(dst []chunk.Chunk, from int, need chunk.Need) ([]chunk.Chunk, error) // may be nil
 }
@@ -40,11 +44,20 @@ func (v *View) Select(ctx context.Context, mint, maxt int64, ms []*labels.Matche
 		v.Close()
 		return nil, fmt.Errorf("scan: %w", err)
 	}
-	return &scan{v: v, hits: hits, mint: mint, maxt: maxt, older: older}, nil
+	blocks := 0
+	for i := range hits {
+		blocks = max(blocks, len(hits[i].Parts))
+	}
+	readers := min(runtime.GOMAXPROCS(0), len(hits)/2) // a single series needs each page once anyway
+	shrink := v.Cache.Grow(int64(blocks*readers)*block.ScanBytes, budget.From(ctx))
+	return &scan{v: v, hits: hits, mint: mint, maxt: maxt, older: older, shrink: shrink}, nil
 }
 
 // Close closes the view.
-func (s *scan) Close() { s.v.Close() }
+func (s *scan) Close() {
+	s.shrink()
+	s.v.Close()
+}
 
 func (s *scan) Coarse() bool { return s.v.bounds != nil }
 

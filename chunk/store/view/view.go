@@ -13,6 +13,7 @@ import (
 // View is what one reader sees. It does not change until Close.
 type View struct {
 	Recovered  func(error) bool // handles an error from reading; true means: take a new view and try again
+	Cache      *block.Cache     // of the blocks
 	Ages       *retention.Cache
 	Tables     []*Table
 	Registries []*head.Registry // of the tables, from new to old; almost always one
