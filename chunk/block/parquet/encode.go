@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"slices"
 	"unsafe"
 
 	"github.com/klauspost/compress/zstd"
@@ -16,6 +17,8 @@ import (
 
 // compressor encodes pages. It reuses its memory.
 type compressor struct {
+	Readings bool // neighbours in a column of doubles are close to each other
+
 	zstd  *zstd.Encoder
 	buf   [2][]byte // before and after compression
 	best  []byte
@@ -92,6 +95,10 @@ func (z *compressor) dictionary(pages []Page, plain []byte, n int) []Page {
 		z.index = append(z.index, at)
 	}
 	width := hybridWidth(len(z.place))
+	if z.Readings {
+		z.sortDictionary()
+		width = (width + 7) / 8 * 8 // zstd finds repetitions only in whole bytes
+	}
 	raw := AppendHybrid(append(z.buf[0][:0], byte(width)), z.index, width)
 	z.buf[0] = raw
 	packed := z.Pack(z.buf[1][:0], z.dict)
@@ -104,6 +111,19 @@ func (z *compressor) dictionary(pages []Page, plain []byte, n int) []Page {
 	return []Page{
 		{Kind: format.DictionaryPage, Encoding: format.Plain, Values: len(z.place), Raw: len(z.dict), Data: packed[:at]},
 		{Kind: format.DataPage, Encoding: format.RLEDictionary, Values: n, Raw: len(raw), Data: packed[at:]},
+	}
+}
+
+// sortDictionary gives close values close places.
+func (z *compressor) sortDictionary() {
+	values := cast[uint64](z.dict)
+	slices.Sort(values)
+	moved := make([]uint32, len(values))
+	for at, x := range values {
+		moved[z.place[x]] = uint32(at)
+	}
+	for i, at := range z.index {
+		z.index[i] = moved[at]
 	}
 }
 

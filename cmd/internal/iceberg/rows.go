@@ -80,6 +80,7 @@ func newRowWriter(f disk.File, deviceLabel string) (*rowWriter, error) {
 	if err != nil {
 		return nil, err
 	}
+	out.Compressor.Readings = true
 	w := &rowWriter{Writer: out, deviceLabel: deviceLabel}
 	w.reset()
 	return w, nil
