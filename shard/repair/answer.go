@@ -17,7 +17,7 @@ func (r *Repairer) Answer(ctx context.Context, q Question) (*Answer, error) {
 	if err := q.check(); err != nil {
 		return nil, fmt.Errorf("answer a peer: %w", err)
 	}
-	a := &Answer{Kind: q.Kind, Epoch: r.members.View().Ring.Epoch(), Deletes: r.o.Deletes(), Oldest: r.o.Oldest(), Hints: r.o.Hints(q.From)}
+	a := &Answer{Kind: q.Kind, Epoch: r.members.View().Ring.Epoch(), Deletes: r.o.Deletes(), Oldest: r.o.Oldest()}
 	var err error
 	switch q.Kind {
 	case Sums:

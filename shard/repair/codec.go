@@ -21,7 +21,7 @@ import (
 //	set       0: all; 1: count and distances; 2: 512 bytes
 const (
 	flagFresh = 1 << iota
-	flagHints
+	_
 	flagMore
 	flagGained
 )
@@ -62,7 +62,7 @@ func QuestionFromBytes(b []byte) (Question, error) {
 
 // AppendTo appends the answer as it goes over the wire.
 func (a *Answer) AppendTo(b []byte) []byte {
-	b = append(b, byte(a.Kind), bit(a.Hints, flagHints)|bit(a.More, flagMore)|bit(a.Gained, flagGained))
+	b = append(b, byte(a.Kind), bit(a.More, flagMore)|bit(a.Gained, flagGained))
 	b = binary.BigEndian.AppendUint64(b, a.Epoch)
 	b = a.Deletes.AppendTo(b)
 	b = binary.AppendVarint(b, a.Oldest)
@@ -94,7 +94,7 @@ func AnswerFromBytes(b []byte, q Question) (*Answer, error) {
 	r := reader{Reader: wire.NewReader(b)}
 	a := &Answer{Kind: Kind(r.Byte())}
 	flags := r.Byte()
-	a.Hints, a.More, a.Gained = flags&flagHints != 0, flags&flagMore != 0, flags&flagGained != 0
+	a.More, a.Gained = flags&flagMore != 0, flags&flagGained != 0
 	a.Epoch = r.Uint64()
 	a.Deletes = r.digest()
 	a.Oldest = r.Varint()

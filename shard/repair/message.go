@@ -43,7 +43,6 @@ type Answer struct {
 	Epoch   uint64        // of the answering node's ring
 	Deletes series.Digest // of the delete records that it has applied
 	Oldest  int64         // ms; retention may have dropped older samples
-	Hints   bool          // the answering node holds hints for the asker
 
 	// Cold covers the windows before Question.Cut, Hot the others. Both are sorted by group and
 	// have no empty groups.

@@ -27,7 +27,7 @@ func newMetrics(reg prometheus.Registerer, r *Repairer) *metrics {
 	return &metrics{
 		rounds: f.NewCounterVec(prometheus.CounterOpts{
 			Name: "minitrue_repair_rounds_total",
-			Help: "Comparisons with peers, by outcome: equal, compared (they differed), hints (waits for hints first), deletes (the nodes have applied different deletes), failed.",
+			Help: "Comparisons with peers, by outcome: equal, compared (they differed), deletes (the nodes have applied different deletes), failed.",
 		}, []string{"outcome"}),
 		differences: counter("minitrue_repair_differences_total", "Windows of partitions that differed from a peer's and were compared in detail."),
 		samples:     counter("minitrue_repair_samples_total", "Samples and histograms that were fetched from peers and stored."),

@@ -71,9 +71,6 @@ type Options struct {
 	Rate   int64
 	Settle time.Duration // younger samples may still be on their way to some replicas; 0 means 30s
 	Grace  time.Duration // the longest time that a write can take; 0 means 6s
-	// HintWait is how long to wait for hints before fetching the same samples from peers; 0 means
-	// 1m.
-	HintWait time.Duration
 
 	// Sources returns how many of a partition's owners must be copied, so that every acknowledged
 	// write is found. nil means the number for writes at quorum: 2 of 3.
@@ -93,9 +90,6 @@ type Options struct {
 	// Stubs takes over the samples of partitions that a peer has in a bucket, so that they need no
 	// copy. nil means that there is no bucket.
 	Stubs func(ctx context.Context, m shard.Member, parts *shard.Set) error
-	// Hints reports whether this node holds hints that it will send to the given node; nil means
-	// never.
-	Hints func(node string) bool
 	// Gained is called when this node has copied all that it gains in a change that no single node
 	// can finish: a new number of replicas, or the removal of a node that is down. epoch names the
 	// change. nil means that there are no such changes.
@@ -123,7 +117,6 @@ func (o Options) withDefaults() Options {
 	o.Rate = cmp.Or(o.Rate, 8<<20)
 	o.Settle = cmp.Or(o.Settle, 30*time.Second)
 	o.Grace = cmp.Or(o.Grace, 6*time.Second)
-	o.HintWait = cmp.Or(o.HintWait, time.Minute)
 	if o.Sources == nil {
 		o.Sources = func(owners int) int { return owners - owners/2 }
 	}
@@ -132,9 +125,6 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Oldest == nil {
 		o.Oldest = func() int64 { return math.MinInt64 }
-	}
-	if o.Hints == nil {
-		o.Hints = func(string) bool { return false }
 	}
 	if o.Raised == nil {
 		o.Raised = func() string { return "" }

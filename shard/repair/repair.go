@@ -50,7 +50,6 @@ type Repairer struct {
 	change  change
 	offers  map[string]*offer
 	dropped shard.Set // partitions that the store need not keep
-	hinted  int64     // since when peers hold hints for this node, ms; 0: they hold none
 	resting int64     // no rounds start before this time, ms
 }
 
@@ -229,10 +228,7 @@ type state struct {
 	due    int64  // when to compare next, ms
 	soon   bool   // compare again sooner than usual
 	err    string // of the last round; "" when it succeeded
-	asked  int64  // when it last answered, ms
-	epoch  uint64 // from its last answer, as are hints and oldest
-	hints  bool
-	oldest int64
+	oldest int64  // from its last answer
 	// cold is about the older windows. still is about the newest ones, when nothing was written.
 	cold  memo
 	still memo
@@ -254,8 +250,7 @@ func (r *Repairer) state(id string) *state {
 func (r *Repairer) noteAnswer(id string, a *Answer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	s := r.state(id)
-	s.asked, s.epoch, s.hints, s.oldest = r.now(), a.Epoch, a.Hints, a.Oldest
+	r.state(id).oldest = a.Oldest
 }
 
 // memo remembers two sums that differ although this node has everything that the peer had. The

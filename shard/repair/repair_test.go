@@ -377,22 +377,17 @@ func TestRetentionIsNotRepaired(t *testing.T) {
 	}
 }
 
-func TestHintsComeFirst(t *testing.T) {
+// A round asks one peer, however large the cluster is.
+func TestRoundAsksOnePeer(t *testing.T) {
 	c := newTrio(t, 3, shard.Active, shard.Active, shard.Active)
 	c.pass(3 * time.Hour)
 	es := sensors(3)
 	c.fill(es, start, start+60_000, 0)
-	c.nodes[2].o.Hints = func(id string) bool { return id == "n1" }
-	c.nodes[2].boot()
 	c.nodes[1].mustRound(0)
-	if c.samples > 0 {
-		t.Error("it took what hints of another node will bring")
-	}
-	for range 13 { // the hints never stop waiting
-		c.pass(5 * time.Second)
-		c.nodes[1].mustRound(0)
-	}
 	c.mustEqual(es, 0, 1)
+	if c.nodes[1].rep.states["n2"] != nil {
+		t.Error("it asked a third node")
+	}
 }
 
 func TestReadRepair(t *testing.T) {

@@ -21,7 +21,7 @@ func (r *Repairer) Round(ctx context.Context, m shard.Member) error {
 		return nil
 	}
 	w := r.walk(v, m, r.now()-r.o.Settle.Milliseconds())
-	outcome, err := r.compare(ctx, w, v, parts)
+	outcome, err := r.compare(ctx, w, parts)
 	switch {
 	case errors.Is(err, errDeletes):
 		outcome = "deletes"
@@ -45,7 +45,7 @@ func (r *Repairer) shared(v *shard.View, id string) *shard.Set {
 	return parts
 }
 
-func (r *Repairer) compare(ctx context.Context, w *walk, v *shard.View, parts *shard.Set) (outcome string, err error) {
+func (r *Repairer) compare(ctx context.Context, w *walk, parts *shard.Set) (outcome string, err error) {
 	now := r.now()
 	cut := shard.Window(w.settled)
 	ours, peers, mint, err := w.root(ctx, parts, cut, rootShift)
@@ -64,10 +64,6 @@ func (r *Repairer) compare(ctx context.Context, w *walk, v *shard.View, parts *s
 	}
 	if !oldDiffers && !newDiffers {
 		return "equal", nil
-	}
-	if r.awaitHints(ctx, v) {
-		r.setSoon(s, true)
-		return "hints", nil
 	}
 	if oldDiffers {
 		if err := w.repair(ctx, parts, mint, max(cut, mint), groupShift, 0); err != nil {
@@ -212,37 +208,6 @@ func (h *hot) judge(look *shard.Set, took bool, now int64, settle time.Duration)
 }
 
 const askMillis = 2000 // how long a peer may take for a tiny answer
-
-// awaitHints reports whether to wait for hints first. Hints bring the samples that this node
-// missed, so fetching them from peers would transfer them twice.
-func (r *Repairer) awaitHints(ctx context.Context, v *shard.View) bool {
-	now, waiting := r.now(), false
-	for i, m := range v.Members {
-		if i == v.Self || !m.Up {
-			continue
-		}
-		r.mu.Lock()
-		s := r.state(m.ID)
-		asked, hints := s.asked, s.hints
-		r.mu.Unlock()
-		if now-asked > r.o.Interval.Milliseconds()/2 {
-			if a, err := r.ping(ctx, v, m); err == nil {
-				hints = a.Hints
-			}
-		}
-		waiting = waiting || hints
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !waiting {
-		r.hinted = 0
-		return false
-	}
-	if r.hinted == 0 {
-		r.hinted = now
-	}
-	return now-r.hinted < r.o.HintWait.Milliseconds()
-}
 
 // ping sends a peer an empty question. The answer has only the fields that every answer has.
 func (r *Repairer) ping(ctx context.Context, v *shard.View, m shard.Member) (*Answer, error) {
