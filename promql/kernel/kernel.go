@@ -18,12 +18,11 @@ type Window struct {
 	count   int
 	sorted  []float64
 	scratch []float64
-	axis    axis
 }
 
 // Reset begins a series. Its times (ms) ascend, and it has no stale markers.
 func (w *Window) Reset(t []int64, v []float64) {
-	*w = Window{Args: w.Args, t: t, v: v, sorted: w.sorted[:0], scratch: w.scratch, axis: w.axis}
+	*w = Window{Args: w.Args, t: t, v: v, sorted: w.sorted[:0], scratch: w.scratch}
 }
 
 // Move sets the range to the samples [lo, hi), and the time of the evaluation to now (ms). Neither

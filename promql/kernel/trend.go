@@ -15,31 +15,6 @@ func (w *Window) predict() float64 {
 	return slope*w.Args[0] + now
 }
 
-// axis has the times of a window, counted from an origin. With a steady interval, the next window
-// has the same ones.
-type axis struct {
-	ms           []int64
-	x            []float64 // s
-	sum, squares running   // of x
-}
-
-func (a *axis) set(t []int64, origin int64) {
-	same := len(t) == len(a.ms)
-	for i := 0; same && i < len(t); i++ {
-		same = t[i]-origin == a.ms[i]
-	}
-	if same {
-		return
-	}
-	ms, xs := a.ms[:0], a.x[:0]
-	var sum, squares running
-	for _, at := range t {
-		x := Seconds(at - origin)
-		ms, xs, sum, squares = append(ms, at-origin), append(xs, x), sum.plus(x), squares.plus(float64(x*x))
-	}
-	*a = axis{ms, xs, sum, squares}
-}
-
 // line fits a line by least squares. It returns the slope per second, and the value at origin (ms).
 // The sums nearly cancel out, so they must be rounded as those of Prometheus are.
 func (w *Window) line(origin int64) (slope, value float64) {
@@ -50,21 +25,20 @@ func (w *Window) line(origin int64) (slope, value float64) {
 		}
 		return 0, v[0]
 	}
-	a := &w.axis
-	a.set(t, origin)
-	var sy, sxy running
-	for i, x := range a.x[:len(v)] {
-		sy, sxy = sy.plus(v[i]), sxy.plus(float64(x*v[i]))
+	var sx, sy, sxx, sxy running
+	for i, y := range v {
+		x := Seconds(t[i] - origin)
+		sx, sy, sxx, sxy = sx.plus(x), sy.plus(y), sxx.plus(float64(x*x)), sxy.plus(float64(x*y))
 	}
-	n, x, y, xy := float64(len(v)), a.sum.total(), sy.total(), sxy.total()
+	n, x, y, xy := float64(len(v)), sx.total(), sy.total(), sxy.total()
 	if math.IsNaN(y + xy) { // a running sum does not know infinities
 		w.scratch = w.scratch[:0]
 		for i, y := range v {
-			w.scratch = append(w.scratch, a.x[i]*y)
+			w.scratch = append(w.scratch, Seconds(t[i]-origin)*y)
 		}
 		y, xy = Sum(v), Sum(w.scratch)
 	}
-	slope = (xy - x*y/n) / (a.squares.total() - x*x/n)
+	slope = (xy - x*y/n) / (sxx.total() - x*x/n)
 	return slope, y/n - slope*x/n
 }
 

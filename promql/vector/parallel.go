@@ -32,7 +32,7 @@ func (r *run) parallel(ctx context.Context, n, portion int, do func(w *worker, f
 		if w.log = r.log; r.samples {
 			w.need = nil
 		}
-		err := w.work(n, portion, &next, do)
+		err := w.work(ctx, n, portion, &next, do)
 		r.memory.Give(w.charged)
 		mu.Lock()
 		defer mu.Unlock()
@@ -63,26 +63,20 @@ func rescue(log *slog.Logger, expr parser.Expr, err *error) {
 	}
 }
 
-// yield lets short work pass once a millisecond, like the acknowledgement of a write. It returns an
-// error if the query has ended.
-func (w *worker) yield() error {
-	if time.Since(w.yielded) > time.Millisecond {
-		runtime.Gosched()
-		w.yielded = time.Now()
-	}
-	return w.ctx.Err()
-}
-
 // work takes portions until none are left.
-func (w *worker) work(n, portion int, next *atomic.Int64, do func(w *worker, from, to int) error) (err error) {
+func (w *worker) work(ctx context.Context, n, portion int, next *atomic.Int64, do func(w *worker, from, to int) error) (err error) {
 	defer rescue(w.log, w.p.expr, &err)
-	for w.yielded = time.Now(); ; {
+	for began := time.Now(); ; {
 		from := int(next.Add(int64(portion))) - portion
 		if from >= n {
 			return nil
 		}
-		if err := w.yield(); err != nil {
+		if err := ctx.Err(); err != nil {
 			return err
+		}
+		if time.Since(began) > time.Millisecond {
+			runtime.Gosched() // lets short work pass, like the acknowledgement of a write
+			began = time.Now()
 		}
 		if err := do(w, from, min(from+portion, n)); err != nil {
 			return err

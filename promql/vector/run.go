@@ -81,7 +81,7 @@ func (r *run) sum(ctx context.Context) (*sum, error) {
 	}
 	var err error
 	s := &sum{labels: g.labels}
-	// Each part of bySeries needs cells for all groups.
+	// bySeries reads pages in order, but each of its parts needs cells for all groups.
 	if len(g.labels) <= max(fewGroups, len(g.of)/(mostParts()*r.p.grid.n)) {
 		s.partial, err = r.bySeries(ctx, g)
 	} else {
@@ -158,7 +158,7 @@ func (r *run) bySeries(ctx context.Context, g *groups) (*partial, error) {
 		part := newPartial(r.p.agg, len(g.labels), r.p.grid.n)
 		parts[from/size] = part
 		for i := from; i < to; i++ {
-			if i%portion == 0 && w.yield() != nil {
+			if i%portion == 0 && ctx.Err() != nil {
 				return ctx.Err()
 			}
 			if err := w.addTo(part, int(g.of[i]), i); err != nil {
@@ -197,23 +197,23 @@ func (w *worker) addTo(part *partial, group, i int) error {
 	return part.add(group, i, w.out)
 }
 
-// byGroup divides the groups among goroutines, so there is nothing to merge. Each goroutine reads
-// its series in the order of the pages.
+// byGroup divides the groups among goroutines, so there is nothing to merge.
 func (r *run) byGroup(ctx context.Context, g *groups) (*partial, error) {
 	if err := r.memory.Take(r.p.cellMemory(len(g.labels))); err != nil {
 		return nil, err
 	}
-	all, shares := newPartial(r.p.agg, len(g.labels), r.p.grid.n), runtime.GOMAXPROCS(0)
-	return all, r.parallel(ctx, shares*len(g.of), len(g.of), func(w *worker, from, _ int) error {
-		for i, k := range g.of {
-			if i%portion == 0 && w.yield() != nil {
-				return ctx.Err()
-			}
-			if int(k)/portion%shares != from/len(g.of) { // each group has one goroutine
-				continue
-			}
-			if err := w.addTo(all, int(k), i); err != nil {
-				return err
+	members := make([][]int32, len(g.labels))
+	for i, k := range g.of {
+		members[k] = append(members[k], int32(i))
+	}
+	all := newPartial(r.p.agg, len(members), r.p.grid.n)
+	return all, r.parallel(ctx, len(members), portion, func(w *worker, from, to int) error {
+		for k := from; k < to; k++ {
+			for _, i := range members[k] {
+				// No other goroutine writes the cells of this group.
+				if err := w.addTo(all, k, int(i)); err != nil {
+					return err
+				}
 			}
 		}
 		return nil

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 	prom "github.com/prometheus/prometheus/promql"
@@ -28,7 +27,6 @@ type worker struct {
 	cut    func(mint, maxt int64) bool // reports whether a window cuts a chunk
 	need   chunk.Need                  // selects the chunks to read; nil: all
 
-	yielded time.Time
 	u       units
 	charged int64 // bytes taken from the budget for u
 	window  kernel.Window
