@@ -80,9 +80,8 @@ func (c *Cache) lend(bytes int64) {
 	c.evict()
 }
 
-// ScanBytes is what one reader needs in the cache to read the series of a block in order, without
-// unpacking a page twice: the statistics of a row group, and some data pages. The cache evicts
-// late, so there is room for three row groups.
+// ScanBytes is the cache that one reader needs to unpack each page of a block only once. It has
+// room for some data pages, and for the statistics of three row groups, because eviction lags.
 const ScanBytes = 3*8*maxFixed*groupRows + 4*pageBytes
 
 // Unpacked returns how many bytes were ever put into the cache.
@@ -91,7 +90,7 @@ func (c *Cache) Unpacked() int64 { return c.unpacked.Load() }
 // slot holds one decoded value. The cache may empty it at any time.
 type slot struct {
 	value atomic.Pointer[decoded]
-	used  atomic.Bool // since it entered the queue
+	used  atomic.Bool // it is new, or was read since evict last saw it
 	mu    sync.Mutex  // held while decoding, so that only one reader does it
 }
 
